@@ -68,6 +68,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
         chosen(given, 'host', roles).map((role) => ({ name, fault, rate, role })),
       ),
     );
+  assert.ok(trials.length > 0 || given.size === 0, 'host and rate apply to the faults, but only patroni is selected');
   process.env['HOSTS_BOOT_SECONDS'] = String(bootSeconds);
   const hosts = new SystemdHosts('survival', 3);
   const gallery = new Gallery(hosts);
@@ -83,7 +84,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
         target,
         rate,
       });
-      if (name === 'power-cut') powerCutSeconds.push(errorSeconds);
+      if (name === 'power-cut') powerCutSeconds.push(hasRecovered ? errorSeconds : Infinity);
       const errors = `errors for ${errorSeconds} s${hasRecovered ? '' : ', until the fault ended'}`;
       console.log(
         `${name}, host of ${role}, ${rate}: ${errors}; lost ${lostRowSeconds} s of rows and ${lostFileSeconds} s of files`,

@@ -3,7 +3,7 @@ import { visit } from '../../e2e/reboots/traffic.ts';
 
 const periodMs = 200;
 /** A slower answer counts as an error. */
-const patienceMs = 5000;
+const requestTimeoutMs = 5000;
 
 export interface Experience {
   /** The number of seconds in which a request was sent that failed. */
@@ -58,7 +58,7 @@ export class Visitors {
 
   async #send(method: string, path: string, onSuccess?: () => unknown): Promise<void> {
     const second = Math.floor(Date.now() / 1000);
-    if ((await visit(this.#home, path, { method, timeoutMs: patienceMs })).startsWith('200 ')) {
+    if ((await visit(this.#home, path, { method, timeoutMs: requestTimeoutMs })).startsWith('200 ')) {
       onSuccess?.();
       return;
     }
