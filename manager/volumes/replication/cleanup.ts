@@ -8,7 +8,18 @@ import { operationOf } from '../kept/operations.ts';
 import { keepSetAside } from '../kept/table.ts';
 import { spareCheckpoints } from './checkpoints.ts';
 import { generationOf, inspect, inspectPool, runStep, update, type StepContext } from './context.ts';
-import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withKept, withStandby } from './state.ts';
+import {
+  createdAtMsOf,
+  edit,
+  hasCleanupOn,
+  hasLostHistory,
+  keptName,
+  newStandby,
+  standbyOn,
+  withCleanup,
+  withKept,
+  withStandby,
+} from './state.ts';
 
 /**
  * Whether a pending cleanup must be dropped: its node was removed, or the node's copy is current again and renaming it would take it from
@@ -43,7 +54,7 @@ export async function cleanUp(context: StepContext, source: string, cleanup: Rep
 
 /** Runs a cleanup on its node. Returns the name of the volume that keeps the data, if any had to be kept. */
 async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCleanup): Promise<string | undefined> {
-  const { nodeId, action, snapshotId: snapshot, keepAs } = cleanup;
+  const { nodeId, hostname, action, snapshotId: snapshot, keepAs } = cleanup;
   const look = action === 'CLEANUP_KEEP_SNAPSHOT' ? inspectPool : inspect;
   const replica = (await look(context, nodeId, [name])).of(name);
   if (isObsolete(cleanup, name, context.store.view())) return undefined;
@@ -56,7 +67,13 @@ async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCl
     CLEANUP_KEEP_VOLUME: { type: 'demote', volume, snapshot, keepAs },
     CLEANUP_KEEP_SNAPSHOT: { type: 'keep', volume, snapshot: newest, keepAs },
   };
-  return (await runStep(context, nodeId, steps[action])).kept;
+  if (action !== 'CLEANUP_DELETE_SNAPSHOTS' || !hasLostHistory(name, replica, context.store.view()))
+    return (await runStep(context, nodeId, steps[action])).kept;
+  // The deletion was decided without knowing of these snapshots.
+  const keep = { volume, snapshot: newest, keepAs: keptName(name, hostname, createdAtMsOf(newest)) };
+  const { kept } = await runStep(context, nodeId, { type: 'keep', ...keep });
+  await runStep(context, nodeId, steps[action]);
+  return kept;
 }
 
 /**

@@ -91,9 +91,12 @@ export function chooseTarget(
   // Rank a standby node last if a promotion has already failed on it during this outage.
   const { promotion, ownerLostAtMs = Infinity } = records[0] ?? {};
   const failedId = promotion !== undefined && promotion.startedAtMs >= ownerLostAtMs ? promotion.toId : undefined;
+  // An owner that is behind is replaced for the writes that it lacks, and a standby that it has sent to lacks them too.
+  const rankOf = (nodeId: string): number =>
+    nodeId === failedId ? 2 : Number(group.problem === 'behind' && divergedCopyAtMsOf(group, nodeId) === undefined);
   const standbys = standbysOf(group, nowMs)
     .filter(({ nodeId, isEmpty }) => !isEmpty && nodeId === (onlyId ?? nodeId))
-    .toSorted((a, b) => Number(a.nodeId === failedId) - Number(b.nodeId === failedId) || b.currentAtMs - a.currentAtMs);
+    .toSorted((a, b) => rankOf(a.nodeId) - rankOf(b.nodeId) || b.currentAtMs - a.currentAtMs);
   const reasons: string[] = [];
   for (const { nodeId, takenAtMs, currentAtMs, obstacle, imageError } of standbys) {
     const node = view.get('NODE', nodeId);
@@ -319,8 +322,10 @@ export function beginActivation(tx: Transaction, source: string, id: string, see
 }
 
 /** Whether a standby may have writes that the promoted snapshot lacks. */
-function mayExceed({ snapshot }: Standby, { snapshotId, snapshotAtMs }: Promotion): boolean {
+function mayExceed(source: string, standby: Standby, { snapshotId, snapshotAtMs }: Promotion, view: View): boolean {
+  const { snapshot } = standby;
   if (snapshot === undefined || snapshot.id === snapshotId) return false;
+  if (hasDiverged(source, standby, view)) return true;
   return createdAtMsOf(snapshot.id) > createdAtMsOf(snapshotId) || snapshot.takenAtMs > snapshotAtMs;
 }
 
@@ -347,7 +352,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     tx.touch('NODE', group.ownerId);
     const { snapshotId, snapshotAtMs, isAutomatic, sources } = promotion;
     const keepAs = keptName(record.id, old.hostname, tx.nowMs);
-    const newer = record.standbys.filter((one) => mayExceed(one, promotion));
+    const newer = record.standbys.filter((one) => mayExceed(record.id, one, promotion, group.view));
     const rest = withoutStandby(
       newer.reduce((all, one) => withDivergedStandby(all, one, operation), withFreshOwner(record)),
       to.id,

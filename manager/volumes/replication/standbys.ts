@@ -4,7 +4,15 @@ import { pastTime } from '../../../proto/base/index.ts';
 import type { Transaction, TryPlacement } from '../../store/index.ts';
 import { currentAtMsOf } from './confirmations.ts';
 import { obstacleOn, standbyNodesOf, wantsCopies, type Group } from './group.ts';
-import { edit, newStandby, standbyOn, withDeletedStandby, withStandby } from './state.ts';
+import {
+  edit,
+  hasDiverged,
+  newStandby,
+  standbyOn,
+  withDeletedStandby,
+  withDivergedStandby,
+  withStandby,
+} from './state.ts';
 
 /** How long a standby may fail before it is replaced. This is longer than a reboot, because a replacement copies everything again. */
 const graceMs = 5 * 60_000;
@@ -99,6 +107,12 @@ export function surplusOf(group: Group, nowMs: number): string[] {
 
 export function deleteStandbys(tx: Transaction, source: string, nodeIds: readonly string[]): void {
   edit(tx, source, (record) =>
-    record.standbys.filter(({ nodeId }) => nodeIds.includes(nodeId)).reduce(withDeletedStandby, record),
+    record.standbys
+      .filter(({ nodeId }) => nodeIds.includes(nodeId))
+      .reduce(
+        (all, one) =>
+          hasDiverged(source, one, tx.view) ? withDivergedStandby(all, one) : withDeletedStandby(all, one),
+        record,
+      ),
   );
 }

@@ -3,6 +3,7 @@ import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
+import type { ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { hasBadDisk, hasBadPool, isBarred } from '../../../proto/model/health/conditions.ts';
 import { isEqual, type Node, type Replication } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -72,6 +73,12 @@ export function hasDiverged(source: string, standby: Standby | undefined, view: 
   const { generation = 0 } = { ...view.get('VOLUME', source) };
   // A leader before format version 3 may have left the volume itself without a generation.
   return standby?.snapshot?.generation === divergedGeneration && generation > 0;
+}
+
+/** Whether a node has snapshots from a state that the managers have given up: it has seen a generation that the volume has not reached. */
+export function hasLostHistory(source: string, replica: ReplicaState, view: View): boolean {
+  const { ownerNodeId = '', generation = 0 } = { ...view.get('VOLUME', source) };
+  return ownerNodeId !== '' && replica.snapshots.length > 0 && replica.generation > generation;
 }
 
 export function hasCleanupOn(record: Replication | undefined, nodeId: string): boolean {

@@ -27,6 +27,8 @@ import {
   divergedGeneration,
   edit,
   hasCleanupOn,
+  hasDiverged,
+  hasLostHistory,
   hostnameOf,
   newStandby,
   raiseGeneration,
@@ -79,18 +81,26 @@ export class Transfers {
   readonly refusals = new Map<string, number>();
 }
 
-/** Whether the owner's volume descends from every snapshot that a standby has, and so may overwrite it. */
-export function isUpToDate({ standbys }: Replication, owner: ReplicaState): boolean {
-  return standbys.every(({ snapshot }) => createdAtMsOf(snapshot?.id) <= createdAtMsOf(owner.basis));
+/**
+ * Whether the owner's volume descends from every snapshot that a standby has, and so may overwrite it. Times order only the snapshots of one
+ * history, so the owner must have a diverged snapshot itself.
+ */
+export function isUpToDate({ id: source, standbys }: Replication, owner: ReplicaState, view: View): boolean {
+  return standbys.every((standby) => {
+    const id = standby.snapshot?.id;
+    if (hasDiverged(source, standby, view) && ![owner.basis, ...owner.snapshots].includes(id)) return false;
+    return createdAtMsOf(id) <= createdAtMsOf(owner.basis);
+  });
 }
 
-/** Records what a standby really has if it lacks a recorded snapshot, as after a restore of the cluster or with a new disk. */
+/** Records what a standby really has if the record cannot be true, as after a restore of the cluster or with a new disk. */
 export function followDisk(tx: Transaction, records: readonly Replication[], nodeId: string, disk: Inspection): void {
   const isLacking = (record: Replication): boolean => {
     const snapshot = standbyOn(record, nodeId)?.snapshot;
     return snapshot !== undefined && !disk.of(record.id).snapshots.includes(snapshot.id);
   };
-  if (!records.some(isLacking)) return;
+  const isAhead = ({ id }: Replication): boolean => hasLostHistory(id, disk.of(id), tx.view);
+  if (!records.some((record) => isLacking(record) || isAhead(record))) return;
   const timesOf = ({ id }: Replication): number[] => disk.of(id).snapshots.map(createdAtMsOf);
   // Give the snapshots a common time only if each volume has exactly one, because only a completed and pruned round shows that they belong
   // together.
@@ -100,12 +110,12 @@ export function followDisk(tx: Transaction, records: readonly Replication[], nod
     const takenAtMs = isOneRound ? Math.max(...records.flatMap(timesOf)) : createdAtMsOf(id);
     edit(tx, before.id, (record) => {
       const standby = standbyOn(record, nodeId);
-      if (standby?.snapshot === undefined || standby.snapshot.id !== standbyOn(before, nodeId)?.snapshot?.id)
-        return record;
+      if (standby === undefined || standby.snapshot?.id !== standbyOn(before, nodeId)?.snapshot?.id) return record;
       const { snapshot: recorded, ...empty } = standby;
+      if (recorded === undefined && !isAhead(record)) return record;
       // A higher generation means that the snapshot may come from another owner or a restore, in a state that the managers have given up.
       const seen = disk.of(record.id).generation;
-      const generation = seen > recorded.generation ? divergedGeneration : seen;
+      const generation = seen > (recorded?.generation ?? 0) ? divergedGeneration : seen;
       return withStandby(record, id === undefined ? empty : { ...empty, snapshot: { id, takenAtMs, generation } });
     });
   }
@@ -216,7 +226,7 @@ class Round {
 
   async #checkOwner(records: readonly Replication[], owner: Inspection, target: Inspection): Promise<void> {
     const hostname = hostnameOf(this.#start, this.#ownerId);
-    const behind = records.filter((record) => !isUpToDate(record, owner.of(record.id))).map(({ id }) => id);
+    const behind = records.filter((one) => !isUpToDate(one, owner.of(one.id), this.#start)).map(({ id }) => id);
     // Record nothing from an owner with a bad disk that seems to lack data, because it may only be unable to read it.
     const isLacking = behind.length > 0 || records.some(({ id }) => owner.of(id).volume !== 'pooled');
     if (isLacking && hasBadDisk(this.#context.store.view().get('NODE', this.#ownerId)))

@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { describeFailover } from '../../../manager/store/describe-failover.ts';
 import { markRestored } from '../../../manager/volumes/index.ts';
+import { newStandby } from '../../../manager/volumes/replication/state.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { runOn, suggestion } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
@@ -12,6 +13,8 @@ interface ForkOptions {
   readonly labels?: Readonly<Record<string, string>>;
   readonly isOnTrial?: boolean;
   readonly isRestored?: boolean;
+  /** Whether node 2's disk goes back with the managers. */
+  readonly isNewOwnerRestored?: boolean;
   /** The nodes that run once the managers have gone back. */
   readonly nodes: readonly number[];
 }
@@ -23,7 +26,10 @@ interface Fork {
 }
 
 /** In the state that is given up, node 2 takes over without the row `late`, writes `b`, and copies it to node 3. */
-async function fork(t: TestContext, { labels, isOnTrial, isRestored, nodes }: ForkOptions): Promise<Fork> {
+async function fork(
+  t: TestContext,
+  { labels, isOnTrial, isRestored, isNewOwnerRestored, nodes }: ForkOptions,
+): Promise<Fork> {
   const cluster = await ReplicatedCluster.create(t, {
     labels: { 'tallship.copies': '3', 'tallship.copies.interval': '2s', ...labels },
   });
@@ -31,6 +37,7 @@ async function fork(t: TestContext, { labels, isOnTrial, isRestored, nodes }: Fo
   if (isOnTrial) await sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: formatVersion - 1 }));
   await cluster.wait(30);
   const saved = await Array.fromAsync(sim.store.capture());
+  const savedPool = structuredClone(cluster.pool(2).replicas);
   const lateAtMs = sim.clock.now();
   cluster.write(1, 'late');
   await cluster.power(1, 'off');
@@ -43,6 +50,10 @@ async function fork(t: TestContext, { labels, isOnTrial, isRestored, nodes }: Fo
   for (const agent of sim.agents) agent.powerOff();
   await sim.store.restore(ReadableStream.from(saved));
   if (isRestored) await sim.store.update(markRestored);
+  if (isNewOwnerRestored) {
+    cluster.pool(2).replicas = savedPool;
+    cluster.agent(2).disk.states.delete('data');
+  }
   sim.lead();
   for (const node of nodes) cluster.agent(node).powerOn();
   await cluster.wait(90);
@@ -156,4 +167,77 @@ test("promoting a diverged copy keeps the standby that has the owner's history",
   await cluster.wait(10);
   const kept = cluster.record().kept.find(({ hostname }) => hostname === 'node3') ?? assert.fail('nothing was kept');
   assert.deepEqual(cluster.rows(3, kept.name), ['a', 'late']);
+});
+
+/** Node 2 is restored with the managers, so only node 3, which stays off for now, has the row `b`. The owner writes and copies on. */
+async function forkWithLateStandby(
+  t: TestContext,
+  options: Pick<ForkOptions, 'isOnTrial'> = {},
+): Promise<ReplicatedCluster> {
+  const { cluster } = await fork(t, { ...options, nodes: [1, 2], isNewOwnerRestored: true });
+  cluster.write(1, 'later');
+  await cluster.wait(10);
+  assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'late', 'later']]);
+  return cluster;
+}
+
+const keptOnNode3 = (cluster: ReplicatedCluster) =>
+  cluster.rows(
+    3,
+    (cluster.record().kept.find(({ hostname }) => hostname === 'node3') ?? assert.fail('nothing was kept')).name,
+  );
+
+for (const isOnTrial of [false, true])
+  test(`the owner's newer snapshot does not overwrite a diverged standby${isOnTrial ? ', on trial' : ''}`, async (t) => {
+    const cluster = await forkWithLateStandby(t, { isOnTrial });
+    await cluster.power(3, 'on');
+    await cluster.wait(60);
+    assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().isOwnerBehind], [[['a', 'b']], true]);
+    await runOn(cluster.sim, 'volume promote data');
+    await cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(3)], [[3], ['a', 'b']]);
+    assert.deepEqual(cluster.rows(1, cluster.record().lastFailover?.divergedVolume), ['a', 'late', 'later']);
+  });
+
+test('a standby whose snapshot the managers never recorded is not overwritten', async (t) => {
+  const cluster = await forkWithLateStandby(t);
+  await cluster.sim.store.update((tx) => {
+    const record = cluster.record();
+    const standbys = record.standbys.map((one) => (one.hostname === 'node3' ? newStandby(one) : one));
+    tx.update('REPLICATION', { ...record, standbys });
+  });
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  await runOn(cluster.sim, 'volume adopt data node1');
+  await cluster.wait(30);
+  assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
+});
+
+test('a diverged standby that was given up while it was off is kept as a volume', async (t) => {
+  const cluster = await forkWithLateStandby(t);
+  await runOn(cluster.sim, 'volume update --label-add tallship.copies=2 data');
+  await cluster.wait(30);
+  assert.deepEqual(
+    cluster.record().cleanups.map(({ action }) => action),
+    ['CLEANUP_DELETE_SNAPSHOTS'],
+  );
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], []]);
+});
+
+test('promoting a newer standby keeps the diverged one', async (t) => {
+  const cluster = await forkWithLateStandby(t);
+  await cluster.power(1, 'off');
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  await runOn(cluster.sim, 'volume promote --host-is-off data');
+  await cluster.wait(30);
+  assert.deepEqual(
+    [cluster.rows(2), keptOnNode3(cluster)],
+    [
+      ['a', 'late', 'later'],
+      ['a', 'b'],
+    ],
+  );
 });
