@@ -16,7 +16,7 @@ export function describeFailover(failover: Failover): string {
   const lost =
     divergedCopyAtMs === undefined
       ? `later writes are missing; ${describeLossEnd(failover)}`
-      : `may lack ${describeDivergedLoss(from)}`;
+      : `may lack ${describeDivergedLoss(from, 'the copy was made')}`;
   const kept = `${from} keeps them in volume ${divergedVolume} if it returns`;
   return `from ${from} to ${to}; ${copy}, and ${lost}; ${kept}`;
 }

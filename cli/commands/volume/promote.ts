@@ -63,7 +63,7 @@ function promote(context: Context, request: PromoteVolumeRequestInput): Promise<
 /** Describes the writes that a promotion loses. The duration is no upper limit for a silent host that no fence has stopped. */
 function describeLoss(status: PromotionStatus): string {
   const { from, snapshotAtMs, lostMs, isOwnerConnected, isOwnerFenced, divergedCopyAtMs } = status;
-  if (divergedCopyAtMs !== undefined) return `possibly ${describeDivergedLoss(from)}`;
+  if (divergedCopyAtMs !== undefined) return `possibly ${describeDivergedLoss(from, timestamp(divergedCopyAtMs))}`;
   const doubt = isOwnerConnected === true || isOwnerFenced === true ? '' : `, or more if ${from} was only cut off`;
   return `the writes after ${timestamp(snapshotAtMs)} (${Math.ceil(lostMs / 1000)}s of them${doubt})`;
 }

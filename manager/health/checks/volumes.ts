@@ -177,7 +177,10 @@ export const failover: Check = {
     const { copies, maxAgeMs } = optionsOf(view, name);
     const current = standbys.filter(({ snapshot }) => snapshot !== undefined && snapshot.generation >= last.generation);
     const writes = `the writes after ${timeText(last.snapshotAtMs)}`;
-    const doubt = last.divergedCopyAtMs === undefined ? undefined : `may lack ${describeDivergedLoss(last.from)}`;
+    const doubt =
+      last.divergedCopyAtMs === undefined
+        ? undefined
+        : `may lack ${describeDivergedLoss(last.from, timeText(last.divergedCopyAtMs))}`;
     const restored =
       current.length + 1 >= copies
         ? `the volume has ${copies} copies again, but ${doubt ?? `still lacks ${writes}`}`

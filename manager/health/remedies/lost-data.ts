@@ -13,7 +13,7 @@ import { groupKeyOf } from '../../../proto/model/services/service-options.ts';
 import { repositoryHostOf } from '../../protection/index.ts';
 import type { View } from '../../store/index.ts';
 import { entryOn, hasUnrecordedData } from '../../volumes/inventory/node-inventory.ts';
-import { hasDiverged } from '../../volumes/replication/state.ts';
+import { hasDiverged, ownerProblemOf } from '../../volumes/replication/state.ts';
 import { labelsOfVolume } from '../../volumes/settings/labels.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 import { nameOf } from '../check.ts';
@@ -154,10 +154,14 @@ function ageOf({ source, nodeId }: Copy, view: View, atMs: number): string {
 }
 
 function promotionsOf(copy: Copy, view: View): Recovery[] {
-  return promotableStandbys(view.get('REPLICATION', copy.source)).map((standby) => {
+  const standbys = promotableStandbys(view.get('REPLICATION', copy.source));
+  const diverged = standbys.filter((standby) => hasDiverged(copy.source, standby, view));
+  // The other standbys of an owner that is up have only what it has too.
+  const useful = diverged.length > 0 && ownerProblemOf(copy.source, view) === 'behind' ? diverged : standbys;
+  return useful.map((standby) => {
     const { hostname, snapshot } = standby;
     const atMs = snapshot?.takenAtMs ?? 0;
-    const age = hasDiverged(copy.source, standby, view) ? ' (diverged at an unknown time)' : ageOf(copy, view, atMs);
+    const age = diverged.includes(standby) ? ' (diverged at an unknown time)' : ageOf(copy, view, atMs);
     const purpose = `start on the copy on ${hostname}${age}`;
     return { atMs, advice: { remedy: suggest('volume promote', copy.source, hostname), purpose } };
   });

@@ -15,9 +15,12 @@ export function divergedAdvice(name: string, hostname: string): string {
   return `it may have the only copy of the last writes, so save it with ${save} before you delete it with ${remove}`;
 }
 
-/** The writes that the promotion of a diverged copy may lose. `from` is the hostname of the old owner. */
-export function describeDivergedLoss(from: string): string {
-  return `any of the writes on ${from}, because the two copies diverged at an unknown time`;
+/**
+ * The writes that the promotion of a diverged copy may lose. `from` is the hostname of the old owner. The copy is a snapshot of another
+ * owner's volume, which may have been written since `copyTime`.
+ */
+export function describeDivergedLoss(from: string, copyTime: string): string {
+  return `any of the writes on ${from}, because the two copies diverged at an unknown time, and those on other nodes after ${copyTime}`;
 }
 
 /** The standby copies that `volume promote` accepts, as far as the record tells. */

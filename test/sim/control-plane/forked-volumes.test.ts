@@ -81,7 +81,10 @@ for (const isOnTrial of [false, true])
       const { err } = await runOn(cluster.sim, 'volume promote --host-is-off data node2');
       assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
       assertCovered(forked);
-      assert.match(plan.out + plan.err, /any of the writes on node1, because the two copies diverged/);
+      assert.match(
+        plan.out + plan.err,
+        /any of the writes on node1, because .* diverged .* on other nodes after \d{4}-/,
+      );
       if (owner === 'down') await cluster.power(1, 'on');
       await cluster.settle();
       assert.deepEqual(cluster.rows(1, cluster.record().lastFailover?.divergedVolume), ['a', 'late']);
@@ -193,6 +196,8 @@ for (const isOnTrial of [false, true])
     await cluster.power(3, 'on');
     await cluster.wait(60);
     assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().isOwnerBehind], [[['a', 'b']], true]);
+    const { out } = await runOn(cluster.sim, 'volume ls --cluster -o json');
+    assert.deepEqual([...new Set(out.match(/start on the copy on \w+/g))], ['start on the copy on node3']);
     await runOn(cluster.sim, 'volume promote data');
     await cluster.settle();
     assert.deepEqual([cluster.nodesOf('db'), cluster.rows(3)], [[3], ['a', 'b']]);
@@ -239,5 +244,19 @@ test('promoting a newer standby keeps the diverged one', async (t) => {
       ['a', 'late', 'later'],
       ['a', 'b'],
     ],
+  );
+});
+
+test('the volume of the node that took over in the lost state can be adopted with its last writes', async (t) => {
+  const { cluster } = await fork(t, { nodes: [1, 2, 3] });
+  cluster.write(2, 'uncopied');
+  await runOn(cluster.sim, 'service scale --detach db=0');
+  await cluster.settle();
+  await runOn(cluster.sim, 'volume adopt data node2');
+  await runOn(cluster.sim, 'service scale --detach db=1');
+  await cluster.wait(30);
+  assert.deepEqual(
+    [cluster.nodesOf('db'), cluster.rows(2), cluster.rows(1)],
+    [[2], ['a', 'b', 'uncopied'], ['a', 'late']],
   );
 });

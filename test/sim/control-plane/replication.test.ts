@@ -229,7 +229,7 @@ test('an owner that was rolled back overwrites no copy, which can be promoted or
     disk.put(path, basis);
     cluster.agent(1).disk.rows.set('data', ['a', 'other']);
     await cluster.settle();
-    assert.match(cluster.record().error, /volume data on node1 is older than its standby copy/);
+    assert.match(cluster.record().error, /volume data on node1 lacks writes of its standby copy/);
     assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b']]);
     await cluster.wait(60);
     assert.doesNotMatch(cluster.record().error, /tsctl/);

@@ -22,7 +22,7 @@ export const dataFaults = {
   'data-outdated': ({ data, hostname }: Place): string =>
     `${data} is an older copy, because ${hostname} was restored from a disk snapshot`,
   'data-behind': ({ data, hostname }: Place): string =>
-    `${data} on ${hostname} is older than its standby copy, which is not updated`,
+    `${data} on ${hostname} lacks writes of its standby copy, which is not updated`,
   'data-stale': ({ data, hostname }: Place): string => `${hostname} has a stale copy of ${data}`,
   /** A move, a restore, a promotion or a conversion is working on the data. */
   'data-held': detailOf,
