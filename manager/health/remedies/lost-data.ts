@@ -156,7 +156,7 @@ function ageOf({ source, nodeId }: Copy, view: View, atMs: number): string {
 function promotionsOf(copy: Copy, view: View): Recovery[] {
   const standbys = promotableStandbys(view.get('REPLICATION', copy.source));
   const diverged = standbys.filter((standby) => hasDiverged(copy.source, standby, view));
-  // The other standbys of an owner that is up have only what it has too.
+  // The other standbys hold nothing that the running owner lacks.
   const useful = diverged.length > 0 && ownerProblemOf(copy.source, view) === 'behind' ? diverged : standbys;
   return useful.map((standby) => {
     const { hostname, snapshot } = standby;

@@ -77,8 +77,11 @@ export function hasDiverged(source: string, standby: Standby | undefined, view: 
 
 /** Whether a node has snapshots from a state that the managers have given up: it has seen a generation that the volume has not reached. */
 export function hasLostHistory(source: string, replica: ReplicaState, view: View): boolean {
-  const { ownerNodeId = '', generation = 0 } = { ...view.get('VOLUME', source) };
-  return ownerNodeId !== '' && replica.snapshots.length > 0 && replica.generation > generation;
+  const volume = view.get('VOLUME', source);
+  const newest = replica.snapshots.at(-1);
+  if (volume === undefined || volume.ownerNodeId === '' || newest === undefined) return false;
+  // An earlier snapshot belongs to a removed volume of the same name, which counted its own generations.
+  return createdAtMsOf(newest) >= volume.createdAtMs && replica.generation > volume.generation;
 }
 
 export function hasCleanupOn(record: Replication | undefined, nodeId: string): boolean {

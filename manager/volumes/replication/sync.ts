@@ -83,7 +83,7 @@ export class Transfers {
 
 /**
  * Whether the owner's volume descends from every snapshot that a standby has, and so may overwrite it. Times order only the snapshots of one
- * history, so the owner must have a diverged snapshot itself.
+ * history, so a diverged snapshot counts only if the owner has that same snapshot.
  */
 export function isUpToDate({ id: source, standbys }: Replication, owner: ReplicaState, view: View): boolean {
   return standbys.every((standby) => {
@@ -109,15 +109,19 @@ export function followDisk(tx: Transaction, records: readonly Replication[], nod
     const id = disk.of(before.id).snapshots.at(-1);
     const takenAtMs = isOneRound ? Math.max(...records.flatMap(timesOf)) : createdAtMsOf(id);
     edit(tx, before.id, (record) => {
-      const standby = standbyOn(record, nodeId);
-      if (standby === undefined || standby.snapshot?.id !== standbyOn(before, nodeId)?.snapshot?.id) return record;
+      // The target of a move may be no standby yet.
+      const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
+      if (standby.snapshot?.id !== standbyOn(before, nodeId)?.snapshot?.id) return record;
       const { snapshot: recorded, ...empty } = standby;
       if (recorded === undefined && !isAhead(record)) return record;
       // A higher generation means that the snapshot may come from another owner or a restore, in a state that the managers have given up.
       const seen = disk.of(record.id).generation;
-      const generation = seen > (recorded?.generation ?? 0) ? divergedGeneration : seen;
+      const found = seen > (recorded?.generation ?? 0) ? divergedGeneration : seen;
+      const generation = recorded !== undefined && recorded.id === id ? recorded.generation : found;
       return withStandby(record, id === undefined ? empty : { ...empty, snapshot: { id, takenAtMs, generation } });
     });
+    // The divergence is recorded now. Without this, it would be found again after the copy has been kept as a volume.
+    if (isAhead(before)) raiseGeneration(tx, before.id, disk.of(before.id).generation);
   }
 }
 
@@ -238,7 +242,8 @@ class Round {
           ...(owner.of(id).volume === 'plain' && { pooledNodeId: '' }),
         };
         edit(tx, id, (record) => ({ ...record, ...found, sourceNodeId: this.#ownerId }));
-        raiseGeneration(tx, id, Math.max(owner.of(id).generation, target.of(id).generation));
+        // A volume without a generation gets one, or its snapshots would count as diverged after its first change of owner.
+        raiseGeneration(tx, id, Math.max(1, owner.of(id).generation, target.of(id).generation));
       }
     });
     const fail = (message: string, plain?: string[]): OwnerError =>

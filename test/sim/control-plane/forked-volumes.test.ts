@@ -204,6 +204,16 @@ for (const isOnTrial of [false, true])
     assert.deepEqual(cluster.rows(1, cluster.record().lastFailover?.divergedVolume), ['a', 'late', 'later']);
   });
 
+test('a move does not overwrite a diverged copy on a node that is no standby', async (t) => {
+  const cluster = await forkWithLateStandby(t);
+  await cluster.label({ 'tallship.copies': '2' });
+  await cluster.sim.store.update((tx) => tx.update('REPLICATION', { ...cluster.record(), cleanups: [] }));
+  await cluster.power(3, 'on');
+  await runOn(cluster.sim, 'volume move --detach data node3');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.pool(3).snapshotsOf('data')], [[1], [['a', 'b']]]);
+});
+
 test('a standby whose snapshot the managers never recorded is not overwritten', async (t) => {
   const cluster = await forkWithLateStandby(t);
   await cluster.sim.store.update((tx) => {
@@ -234,10 +244,13 @@ test('a diverged standby that was given up while it was off is kept as a volume'
 test('promoting a newer standby keeps the diverged one', async (t) => {
   const cluster = await forkWithLateStandby(t);
   await cluster.power(1, 'off');
+  // The lost state had further changes of owner.
+  (cluster.pool(3).replicas.get('data') ?? assert.fail()).generation += 2;
   await cluster.power(3, 'on');
   await cluster.wait(60);
   await runOn(cluster.sim, 'volume promote --host-is-off data');
   await cluster.wait(30);
+  assert.deepEqual(cluster.pool(3).snapshotsOf('data'), [['a', 'late', 'later']]);
   assert.deepEqual(
     [cluster.rows(2), keptOnNode3(cluster)],
     [
@@ -259,4 +272,26 @@ test('the volume of the node that took over in the lost state can be adopted wit
     [cluster.nodesOf('db'), cluster.rows(2), cluster.rows(1)],
     [[2], ['a', 'b', 'uncopied'], ['a', 'late']],
   );
+});
+
+test('a snapshot of a removed volume with the same name does not stop replication', async (t) => {
+  const snapshots = new Map([['1-1', ['removed']]]);
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '3' },
+    prepare: (early) => early.pool(2).replicas.set('data', { generation: 5, snapshots }),
+  });
+  await cluster.wait(60);
+  assert.deepEqual([cluster.pool(2).snapshotsOf('data'), cluster.record().kept], [[['a']], []]);
+});
+
+test('the first move of a volume without a generation makes no standby diverge', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '3' },
+    prepare: ({ sim }) => sim.store.update((tx) => tx.patch('VOLUME', 'data', { generation: 0 })),
+  });
+  await cluster.wait(60);
+  cluster.write(1, 'b');
+  await runOn(cluster.sim, 'volume move data node2');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.pool(3).snapshotsOf('data')], [[2], [['a', 'b']]]);
 });
