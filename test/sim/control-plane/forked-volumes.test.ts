@@ -172,7 +172,7 @@ test("promoting a diverged copy keeps the standby that has the owner's history",
   assert.deepEqual(cluster.rows(3, kept.name), ['a', 'late']);
 });
 
-/** Node 2 is restored with the managers, so only node 3, which stays off for now, has the row `b`. The owner writes and copies on. */
+/** Returns a cluster in which node 3 is off and has the only copy of the row `b`, and node 1 has since sent a newer snapshot to node 2. */
 async function forkWithLateStandby(
   t: TestContext,
   options: Pick<ForkOptions, 'isOnTrial'> = {},
