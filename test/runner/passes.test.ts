@@ -137,6 +137,17 @@ describe('test/run', () => {
     assert.equal(await runIn(root.path, 'test/run sim'), `0 ${names}`);
   });
 
+  it('keeps the failures of a named run when an unnamed one starts meanwhile', async () => {
+    using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-concurrent-'));
+    const write = makeProject(root.path);
+    const otherRun =
+      "process.getBuiltinModule('child_process').execSync('env -u NODE_TEST_CONTEXT TALLSHIP_TEST_RUN= test/run cli');";
+    write('cli/c.test.ts', testFile('c'));
+    write('test/guest/a.test.ts', testFile('a', otherRun));
+    write('test/guest/b.test.ts', testFile('b', 'throw new Error();'));
+    assert.equal(await runIn(root.path, 'TALLSHIP_TEST_RUN=named test/run guest'), '1 a b c');
+  });
+
   it('removes the lab of a killed file before it starts the next file', async () => {
     using root = mkdtempDisposableSync(join(tmpdir(), 'tallship-killed-'));
     const write = makeProject(root.path);
