@@ -224,7 +224,14 @@ export class ClusterNode {
     await network.joinCluster(this.#member.nodeId);
     this.#telemetry.start();
     network.onKeyChange(report);
-    this.#unsubscribe = inputs.map((input) => input.subscribe(report));
+    const { model } = network;
+    const isDown = (id: string): boolean => model.nodes.some(({ nodeId, down }) => nodeId === id && down === true);
+    this.#unsubscribe = [
+      ...inputs.map((input) => input.subscribe(report)),
+      ...[model.changes.cluster, model.changes.peers].map((input) =>
+        input.subscribe(() => this.#bus.leaveServerIf(isDown)),
+      ),
+    ];
     await this.#diskMonitor.start();
     await this.#ingress.start();
     await this.#workerNode.start();

@@ -30,10 +30,11 @@ interface TestServer {
 }
 
 /** A minimal NATS server that completes the handshake. */
-async function startServer(): Promise<TestServer> {
-  const { key, certificate: cert, root: ca } = await issue('m1', 'manager');
+async function startServer(nodeId = 'm1'): Promise<TestServer> {
+  const { key, certificate: cert, root: ca } = await issue(nodeId, 'manager');
+  const info = { server_name: nodeId, version: '2.10.0', tls_required: true, max_payload: 1_000_000 };
   const server = createServer((socket) => {
-    socket.write('INFO {"version":"2.10.0","tls_required":true,"max_payload":1000000}\r\n');
+    socket.write(`INFO ${JSON.stringify(info)}\r\n`);
     const client = new TLSSocket(socket, { isServer: true, requestCert: true, key, cert, ca });
     client.on('error', () => undefined);
     client.once('data', () => {
@@ -73,6 +74,30 @@ it('does not buffer messages while disconnected', async () => {
   await sleep(200);
   assert.equal(isTaken(), false);
   await bus.close();
+});
+
+it('leaves a silent server when its node is down, and only then', async () => {
+  const servers = await Promise.all(['m1', 'm2'].map((nodeId) => startServer(nodeId)));
+  const credentials = await issue('w1', 'worker');
+  const bus = openBus({ name: 'w1', credentials: () => credentials, clock: systemClock, log });
+  const guests = servers.map(async ({ next }, at) => ({ nodeId: `m${at + 1}`, next, client: await next() }));
+  bus.use(await Promise.all(servers.map(({ server }) => listen(server))));
+  const first = await Promise.race(guests);
+  while (!bus.publish('ts.log', Buffer.from('line'))) await sleep(10);
+  let received = '';
+  first.client.on('data', (data) => (received += String(data)));
+
+  bus.leaveServerIf((nodeId) => nodeId !== first.nodeId);
+  // The client does not dial a server twice within its reconnect delay, which would hide a second attempt at this one.
+  await sleep(1600);
+  bus.publish('ts.log', Buffer.from('stays'));
+  while (!received.includes('stays')) await sleep(10);
+  const redialed = first.next().then(() => 'the same server');
+  bus.leaveServerIf((nodeId) => nodeId === first.nodeId);
+  assert.equal(await Promise.race([redialed, Promise.all(guests).then(() => 'the other')]), 'the other');
+  assert.doesNotMatch(received, /PING/, 'the client waited for unanswered pings');
+  await bus.close();
+  for (const { server } of servers) server.close();
 });
 
 it('stops retrying when closed before the first connection', async () => {

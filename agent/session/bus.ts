@@ -14,6 +14,8 @@ export interface Bus {
   subscribe(subject: string, listener: (data: Uint8Array) => void): () => void;
   /** Connects to the given NATS servers, and reconnects if they differ from the current ones. */
   use(addresses: readonly string[]): void;
+  /** Moves to another server if the present one is on a node that is down. A host without power closes no connection. */
+  leaveServerIf(isDown: (nodeId: string) => boolean): void;
   close(): Promise<void>;
 }
 
@@ -39,6 +41,12 @@ const pingPeriodMs = 7000;
  */
 export function reconnectDelayMs(outageMs: number, spreadMs: number): number {
   return reconnectWaitMs + Math.min(outageMs, 3 * spreadMs);
+}
+
+/** Spreads the agents over the servers. */
+function shuffled(addresses: readonly string[]): string[] {
+  const ranked = addresses.map((address) => ({ address, rank: Math.random() }));
+  return ranked.toSorted((a, b) => a.rank - b.rank).map(({ address }) => address);
 }
 
 interface SubscriptionRequest {
@@ -75,6 +83,7 @@ export function openBus({ name, credentials, spreadMs, clock, log }: BusOptions)
     lostAtMs = clock.now();
     const opened = await connect({
       servers: [...addresses],
+      noRandomize: true,
       name,
       tls,
       reconnect: true,
@@ -131,6 +140,16 @@ export function openBus({ name, credentials, spreadMs, clock, log }: BusOptions)
     await old?.close();
   };
 
+  /** Replaces the connection. The servers are tried in the given order. */
+  const reopen = (addresses: readonly string[]): void => {
+    const wanted = servers;
+    disconnect()
+      .then(() => (addresses.length > 0 ? open(addresses, wanted) : undefined))
+      .catch((error: unknown) => {
+        if (isWanted(wanted)) log.warn({ err: error }, 'cannot connect to the bus; continuing without it');
+      });
+  };
+
   return {
     publish(subject, data) {
       if (connection === undefined || connection.isClosed() || isCutOff) return false;
@@ -150,13 +169,16 @@ export function openBus({ name, credentials, spreadMs, clock, log }: BusOptions)
       const wanted = addresses.toSorted().join(',');
       if (wanted === servers || closed) return;
       servers = wanted;
-      const reopen = async (): Promise<void> => {
-        await disconnect();
-        if (addresses.length > 0) await open(addresses, wanted);
-      };
-      reopen().catch((error: unknown) => {
-        if (isWanted(wanted)) log.warn({ err: error }, 'cannot connect to the bus; continuing without it');
-      });
+      reopen(shuffled(addresses));
+    },
+    leaveServerIf(isDown) {
+      // Each server is named after its node.
+      const nodeId = connection?.info?.server_name;
+      if (connection === undefined || nodeId === undefined || !isDown(nodeId)) return;
+      const present = connection.getServer();
+      const others = servers.split(',').filter((address) => address !== present);
+      // Open a new connection, because the client's own reconnect can dial the same server first and wait for its timeout.
+      if (others.length > 0) reopen([...shuffled(others), present]);
     },
     async close() {
       closed = true;
