@@ -67,7 +67,7 @@ async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCl
     CLEANUP_KEEP_VOLUME: { type: 'demote', volume, snapshot, keepAs },
     CLEANUP_KEEP_SNAPSHOT: { type: 'keep', volume, snapshot: newest, keepAs },
   };
-  if (action !== 'CLEANUP_DELETE_SNAPSHOTS' || !hasLostHistory(name, replica, context.store.view()))
+  if (action !== 'CLEANUP_DELETE_SNAPSHOTS' || !hasLostHistory(name, replica, context.store.view(), cleanup.discarded))
     return (await runStep(context, nodeId, steps[action])).kept;
   // The deletion was decided without knowing of these snapshots.
   const keep = { volume, snapshot: newest, keepAs: keptName(name, hostname, createdAtMsOf(newest)) };

@@ -2,6 +2,7 @@
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
+import type { ReplicaSnapshot } from '../../../proto/gen/tallship/v1/ReplicaSnapshot.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import type { ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { hasBadDisk, hasBadPool, isBarred } from '../../../proto/model/health/conditions.ts';
@@ -75,13 +76,28 @@ export function hasDiverged(source: string, standby: Standby | undefined, view: 
   return standby?.snapshot?.generation === divergedGeneration && generation > 0;
 }
 
-/** Whether a node has snapshots from a state that the managers have given up: it has seen a generation that the volume has not reached. */
-export function hasLostHistory(source: string, replica: ReplicaState, view: View): boolean {
+/** A node's newest snapshot of a volume. An earlier one than the volume itself belongs to a removed volume of the same name. */
+export function newestSnapshotOf(source: string, replica: ReplicaState, view: View): string | undefined {
   const volume = view.get('VOLUME', source);
   const newest = replica.snapshots.at(-1);
-  if (volume === undefined || volume.ownerNodeId === '' || newest === undefined) return false;
-  // An earlier snapshot belongs to a removed volume of the same name, which counted its own generations.
-  return createdAtMsOf(newest) >= volume.createdAtMs && replica.generation > volume.generation;
+  if (volume === undefined || volume.ownerNodeId === '') return undefined;
+  return createdAtMsOf(newest) >= volume.createdAtMs ? newest : undefined;
+}
+
+/**
+ * Whether a node has snapshots from a state that the managers have given up, because it has seen a generation that they cannot have sent it.
+ * `discarded` is the last snapshot that they recorded on the node. Only a state that recorded a later one can have pruned it, so the
+ * volume's generations since then explain nothing on a node that lacks it.
+ */
+export function hasLostHistory(
+  source: string,
+  replica: ReplicaState,
+  view: View,
+  discarded: ReplicaSnapshot | undefined,
+): boolean {
+  if (newestSnapshotOf(source, replica, view) === undefined) return false;
+  const isPruned = discarded !== undefined && !replica.snapshots.includes(discarded.id);
+  return replica.generation > (isPruned ? discarded.generation : (view.get('VOLUME', source)?.generation ?? 0));
 }
 
 export function hasCleanupOn(record: Replication | undefined, nodeId: string): boolean {
@@ -108,6 +124,12 @@ export function edit(tx: Transaction, source: string, change: (record: Replicati
 
 export function newStandby({ nodeId, hostname }: Pick<Standby, 'nodeId' | 'hostname'>): Standby {
   return { nodeId, hostname, error: '', imageError: '', obstacle: '' };
+}
+
+/** The snapshot that the managers last recorded on a standby, as the field of a record that gives that snapshot up. */
+function discardedOf(standby: Standby): Pick<Standby, 'discarded'> {
+  const discarded = standby.snapshot ?? standby.discarded;
+  return discarded === undefined ? {} : { discarded };
 }
 
 export function withStandby(record: Replication, standby: Standby): Replication {
@@ -152,7 +174,8 @@ export function keptSince(sources: readonly string[], hostname: string, sinceMs:
 
 /** Removes a standby from the record, so that it cannot be promoted, and schedules the deletion of its snapshots. */
 export function withDeletedStandby(record: Replication, standby: Standby): Replication {
-  return withCleanup(withoutStandby(record, standby.nodeId), standby, { action: 'CLEANUP_DELETE_SNAPSHOTS' });
+  const deletion = { action: 'CLEANUP_DELETE_SNAPSHOTS', ...discardedOf(standby) } as const;
+  return withCleanup(withoutStandby(record, standby.nodeId), standby, deletion);
 }
 
 /**
@@ -165,10 +188,6 @@ export function withDivergedStandby(record: Replication, standby: Standby, opera
   const keepAs = keptName(record.id, hostname, snapshot.takenAtMs);
   const keep = { action: 'CLEANUP_KEEP_SNAPSHOT', keepAs, snapshotId: snapshot.id } as const;
   return withCleanup(withoutStandby(record, nodeId), standby, { ...keep, ...(operation && { operation }) });
-}
-
-function withDivergedStandbys(record: Replication, operation?: KeptOperation): Replication {
-  return record.standbys.reduce((all, one) => withDivergedStandby(all, one, operation), record);
 }
 
 /** Clears everything that the record says about the state of the owner. */
@@ -189,13 +208,14 @@ export function retryConversion(tx: Transaction, source: string): void {
 
 /**
  * Resets the standbys when a user replaces a volume's data by `adopt`, `forget` or a restore, because they are copies of the previous data.
- * If the previous owner has lost that data, the standbys keep it as separate volumes.
+ * A standby that has data which the previous owner lacks keeps it as a separate volume.
  */
 export function noteReplaced(tx: Transaction, source: string, operation?: KeptOperation): void {
   const isLost = ownerProblemOf(source, tx.view) !== undefined;
   edit(tx, source, (stored) => {
-    const record = isLost ? withDivergedStandbys(stored, operation) : stored;
-    const standbys = record.standbys.map(newStandby);
+    const kept = stored.standbys.filter((standby) => isLost || hasDiverged(source, standby, tx.view));
+    const record = kept.reduce((all, one) => withDivergedStandby(all, one, operation), stored);
+    const standbys = record.standbys.map((standby) => ({ ...newStandby(standby), ...discardedOf(standby) }));
     return { ...withFreshOwner(record), standbys, lineage: record.lineage + 1, isFenced: false };
   });
 }
@@ -207,7 +227,7 @@ export function noteReplaced(tx: Transaction, source: string, operation?: KeptOp
 export function noteRemoved(tx: Transaction, source: string): void {
   edit(tx, source, (stored) => {
     const wasLost = stored.isOwnerBehind || tx.nowMs - (stored.ownerLostAtMs ?? Infinity) > removalMsMax;
-    const kept = wasLost ? withDivergedStandbys(stored) : stored;
+    const kept = wasLost ? stored.standbys.reduce((all, one) => withDivergedStandby(all, one), stored) : stored;
     const { lastFailover: _last, promotion: _promotion, ...record } = kept.standbys.reduce(withDeletedStandby, kept);
     return { ...withFreshOwner(record), lineage: record.lineage + 1, isFenced: false, convertingNodeId: '' };
   });

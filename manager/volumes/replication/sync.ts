@@ -96,10 +96,12 @@ export function isUpToDate({ id: source, standbys }: Replication, owner: Replica
 /** Records what a standby really has if the record cannot be true, as after a restore of the cluster or with a new disk. */
 export function followDisk(tx: Transaction, records: readonly Replication[], nodeId: string, disk: Inspection): void {
   const isLacking = (record: Replication): boolean => {
-    const snapshot = standbyOn(record, nodeId)?.snapshot;
-    return snapshot !== undefined && !disk.of(record.id).snapshots.includes(snapshot.id);
+    const { snapshot, discarded } = { ...standbyOn(record, nodeId) };
+    const id = (snapshot ?? discarded)?.id;
+    return id !== undefined && !disk.of(record.id).snapshots.includes(id);
   };
-  const isAhead = ({ id }: Replication): boolean => hasLostHistory(id, disk.of(id), tx.view);
+  const isAhead = (record: Replication): boolean =>
+    hasLostHistory(record.id, disk.of(record.id), tx.view, standbyOn(record, nodeId)?.discarded);
   if (!records.some((record) => isLacking(record) || isAhead(record))) return;
   const timesOf = ({ id }: Replication): number[] => disk.of(id).snapshots.map(createdAtMsOf);
   // Give the snapshots a common time only if each volume has exactly one, because only a completed and pruned round shows that they belong
@@ -112,8 +114,9 @@ export function followDisk(tx: Transaction, records: readonly Replication[], nod
       // The target of a move may be no standby yet.
       const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
       if (standby.snapshot?.id !== standbyOn(before, nodeId)?.snapshot?.id) return record;
-      const { snapshot: recorded, ...empty } = standby;
-      if (recorded === undefined && !isAhead(record)) return record;
+      const { snapshot: recorded, discarded: _, ...empty } = standby;
+      // A node can also lose a discarded snapshot with its disk. Forget it then, or the next transfer's generation would look like a divergence.
+      if (recorded === undefined && !isAhead(record)) return isLacking(record) ? withStandby(record, empty) : record;
       // A higher generation means that the snapshot may come from another owner or a restore, in a state that the managers have given up.
       const seen = disk.of(record.id).generation;
       const found = seen > (recorded?.generation ?? 0) ? divergedGeneration : seen;
@@ -295,7 +298,8 @@ class Round {
         takenAtMs,
         generation: tx.get('VOLUME', record.id)?.generation ?? 0,
       };
-      const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
+      const { discarded: _, ...standby } =
+        standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
       tx.update('REPLICATION', {
         ...withStandby(record, withHealth({ ...standby, snapshot, error: '' }, tx.nowMs)),
         error: '',

@@ -8,6 +8,7 @@ import { newStandby } from '../../../manager/volumes/replication/state.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { runOn, suggestion } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
 interface ForkOptions {
   readonly labels?: Readonly<Record<string, string>>;
@@ -175,7 +176,7 @@ test("promoting a diverged copy keeps the standby that has the owner's history",
 /** Returns a cluster in which node 3 is off and has the only copy of the row `b`, and node 1 has since sent a newer snapshot to node 2. */
 async function forkWithLateStandby(
   t: TestContext,
-  options: Pick<ForkOptions, 'isOnTrial'> = {},
+  options: Pick<ForkOptions, 'isOnTrial' | 'labels'> = {},
 ): Promise<ReplicatedCluster> {
   const { cluster } = await fork(t, { ...options, nodes: [1, 2], isNewOwnerRestored: true });
   cluster.write(1, 'later');
@@ -239,6 +240,82 @@ test('a diverged standby that was given up while it was off is kept as a volume'
   await cluster.power(3, 'on');
   await cluster.wait(60);
   assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], []]);
+});
+
+test('a restore of the volume does not overwrite a diverged standby that was off', async (t) => {
+  const cluster = await forkWithLateStandby(t);
+  const restores = new RestoreCluster(t, cluster, new FakeRepository());
+  await restores.backUp();
+  await restores.restore({ source: 'data' });
+  await cluster.wait(30);
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().isOwnerBehind], [[['a', 'b']], true]);
+  await runOn(cluster.sim, 'volume adopt data node1');
+  await cluster.wait(30);
+  assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
+});
+
+for (const steps of [
+  ['volume update --label-add tallship.copies=2 data', 'volume move data node2'],
+  ['volume move data node2', 'volume update --label-add tallship.copies=2 data'],
+])
+  test(`a diverged standby that was off is kept after ${steps.join(' and ')}`, async (t) => {
+    const cluster = await forkWithLateStandby(t);
+    for (const step of steps) {
+      await runOn(cluster.sim, step);
+      await cluster.wait(30);
+    }
+    assert.deepEqual([cluster.nodesOf('db'), cluster.standbys()], [[2], ['node1']]);
+    await cluster.power(3, 'on');
+    await cluster.wait(60);
+    assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], []]);
+  });
+
+test('a node that was a standby only in the lost state keeps its copy when it becomes one again', async (t) => {
+  const cluster = await forkWithLateStandby(t, { labels: { 'tallship.copies': '2' } });
+  await runOn(cluster.sim, 'volume move data node2');
+  await cluster.power(3, 'on');
+  await cluster.label({ 'tallship.copies': '3' });
+  await cluster.wait(60);
+  assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
+});
+
+test('a standby that was off during a move and a restore has not diverged', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '3' } });
+  const restores = new RestoreCluster(t, cluster, new FakeRepository());
+  await restores.backUp();
+  cluster.write(1, 'b');
+  await cluster.wait(40);
+  await cluster.power(3, 'off');
+  await runOn(cluster.sim, 'volume move data node2');
+  await restores.restore({ source: 'data' });
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().kept], [[['a']], []]);
+});
+
+test('a standby that returns with an older disk after a restore has not diverged', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const restores = new RestoreCluster(t, cluster, new FakeRepository());
+  await restores.backUp();
+  const olderPool = structuredClone(cluster.pool(2).replicas);
+  cluster.write(1, 'b');
+  await cluster.wait(40);
+  await cluster.power(2, 'off');
+  cluster.pool(2).replicas = olderPool;
+  await restores.restore({ source: 'data' });
+  cluster.sim.replicas.beforeStep = (step) => {
+    if (step.type !== 'receive') return;
+    // An agent saves the generation before it receives any data.
+    (olderPool.get('data') ?? assert.fail()).generation = step.volume.generation;
+    cluster.sim.replicas.beforeStep = undefined;
+    throw new Error('the transfer was cut');
+  };
+  await cluster.power(2, 'on');
+  await cluster.wait(60);
+  assert.equal(cluster.sim.replicas.beforeStep, undefined);
+  assert.deepEqual([cluster.standbys(), cluster.record().isOwnerBehind, cluster.record().kept], [['node2'], false, []]);
 });
 
 test('promoting a newer standby keeps the diverged one', async (t) => {

@@ -3,6 +3,7 @@
 
 import type { CleanupActionInput as _tallship_v1_CleanupActionInput, CleanupAction as _tallship_v1_CleanupAction } from '../../tallship/v1/CleanupAction.ts';
 import type { KeptOperationInput as _tallship_v1_KeptOperationInput, KeptOperation as _tallship_v1_KeptOperation } from '../../tallship/v1/KeptOperation.ts';
+import type { ReplicaSnapshotInput as _tallship_v1_ReplicaSnapshotInput, ReplicaSnapshot as _tallship_v1_ReplicaSnapshot } from '../../tallship/v1/ReplicaSnapshot.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -33,6 +34,10 @@ export interface ReplicaCleanupInput {
    * The operation for the KeptCopy of `keep_as`.
    */
   'operation'?: (_tallship_v1_KeptOperationInput);
+  /**
+   * The snapshot that was recorded when the deletion of the node's snapshots was decided.
+   */
+  'discarded'?: (_tallship_v1_ReplicaSnapshotInput);
 }
 
 /**
@@ -63,4 +68,8 @@ export interface ReplicaCleanup {
    * The operation for the KeptCopy of `keep_as`.
    */
   'operation'?: (_tallship_v1_KeptOperation);
+  /**
+   * The snapshot that was recorded when the deletion of the node's snapshots was decided.
+   */
+  'discarded'?: (_tallship_v1_ReplicaSnapshot);
 }

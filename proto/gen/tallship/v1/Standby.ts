@@ -30,6 +30,10 @@ export interface StandbyInput {
    * Why the volume's services could not run on the node.
    */
   'obstacle'?: (string);
+  /**
+   * The snapshot that was recorded when the volume's data was replaced. It is all that the next snapshot may overwrite.
+   */
+  'discarded'?: (_tallship_v1_ReplicaSnapshotInput);
 }
 
 export interface Standby {
@@ -58,4 +62,8 @@ export interface Standby {
    * Why the volume's services could not run on the node.
    */
   'obstacle': (string);
+  /**
+   * The snapshot that was recorded when the volume's data was replaced. It is all that the next snapshot may overwrite.
+   */
+  'discarded'?: (_tallship_v1_ReplicaSnapshot);
 }
