@@ -1,7 +1,7 @@
 /** Carries out a node's `ReplicaCleanup`, which deletes unneeded snapshots or keeps diverged data as a separate volume. */
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
 import { isEqual, type Replication } from '../../../proto/model/index.ts';
-import type { ReplicationStep } from '../../../proto/model/data/replication-steps.ts';
+import type { ReplicaState, ReplicationStep } from '../../../proto/model/data/replication-steps.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { operationOf } from '../kept/operations.ts';
@@ -14,6 +14,7 @@ import {
   hasCleanupOn,
   hasLostHistory,
   keptName,
+  newestSnapshotOf,
   newStandby,
   standbyOn,
   withCleanup,
@@ -67,13 +68,28 @@ async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCl
     CLEANUP_KEEP_VOLUME: { type: 'demote', volume, snapshot, keepAs },
     CLEANUP_KEEP_SNAPSHOT: { type: 'keep', volume, snapshot: newest, keepAs },
   };
-  if (action !== 'CLEANUP_DELETE_SNAPSHOTS' || !hasLostHistory(name, replica, context.store.view(), cleanup.discarded))
-    return (await runStep(context, nodeId, steps[action])).kept;
-  // The deletion was decided without knowing of these snapshots.
-  const keep = { volume, snapshot: newest, keepAs: keptName(name, hostname, createdAtMsOf(newest)) };
-  const { kept } = await runStep(context, nodeId, { type: 'keep', ...keep });
-  await runStep(context, nodeId, steps[action]);
+  const run = async (step: ReplicationStep): Promise<string | undefined> => (await runStep(context, nodeId, step)).kept;
+  const unknown = unknownSnapshotOf(name, replica, cleanup, context.store.view());
+  if (unknown === undefined) return run(steps[action]);
+  const keptAs = keepAs || keptName(name, hostname, createdAtMsOf(unknown));
+  const kept = await run({ type: 'keep', volume, snapshot: unknown, keepAs: keptAs });
+  await run(steps[action]);
   return kept;
+}
+
+/** The node's newest snapshot, if the cleanup was decided without knowing of it and would not keep its data. */
+function unknownSnapshotOf(
+  name: string,
+  replica: ReplicaState,
+  cleanup: ReplicaCleanup,
+  view: View,
+): string | undefined {
+  const { action, keepAs, snapshotId, discarded } = cleanup;
+  const newest = newestSnapshotOf(name, replica, view);
+  if (action === 'CLEANUP_KEEP_SNAPSHOT' || newest === snapshotId) return undefined;
+  // A former owner's snapshots are redundant only beside its volume. Without it, they may even come from another owner.
+  if (keepAs !== '' && replica.volume === 'none') return newest;
+  return action === 'CLEANUP_DELETE_SNAPSHOTS' && hasLostHistory(name, replica, view, discarded) ? newest : undefined;
 }
 
 /**

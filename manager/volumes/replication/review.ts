@@ -13,6 +13,7 @@ import {
   edit,
   hasCleanupOn,
   hostnameOf,
+  keptName,
   ownerProblemOf,
   standbyOn,
   withCleanup,
@@ -37,7 +38,7 @@ export function reviewVolume(tx: Transaction, source: string): void {
   // Record `ownerLostAtMs` only while the volume is replicated. Otherwise `turnOff` would remove it again, and each review would trigger
   // the next.
   const isLost = problem !== undefined && (isWanted || groupOf(source, view) !== undefined);
-  edit(tx, source, (record) => followNodes(record, ownerId, view));
+  edit(tx, source, (record) => followNodes(record, ownerId, tx));
   edit(tx, source, ({ ownerLostAtMs = Math.floor(tx.nowMs), ...record }) =>
     isLost ? { ...record, ownerLostAtMs } : record,
   );
@@ -54,7 +55,7 @@ export function reviewVolume(tx: Transaction, source: string): void {
  * Updates a record after the owner changed or nodes rejoined. A host that leaves and joins again keeps its disk, so its new node ID takes
  * over its entries.
  */
-function followNodes(stored: Replication, ownerId: string, view: View): Replication {
+function followNodes(stored: Replication, ownerId: string, { view, nowMs }: Transaction): Replication {
   const follow = <T extends { nodeId: string; hostname: string }>(entry: T): T => ({
     ...entry,
     nodeId: successorOf(view, entry.nodeId, entry.hostname)?.id ?? entry.nodeId,
@@ -77,12 +78,16 @@ function followNodes(stored: Replication, ownerId: string, view: View): Replicat
   const isSame = successorOf(view, sourceNodeId, hostnameOf(view, sourceNodeId)) !== undefined;
   return isSame || standbyOn(moved, sourceNodeId) !== undefined || hasCleanupOn(moved, sourceNodeId)
     ? moved
-    : withoutSnapshotsOn(moved, sourceNodeId, view);
+    : withoutSnapshotsOn(moved, sourceNodeId, view, keptName(record.id, hostnameOf(view, sourceNodeId), nowMs));
 }
 
-function withoutSnapshotsOn(record: Replication, nodeId: string, view: View): Replication {
+function withoutSnapshotsOn(record: Replication, nodeId: string, view: View, keepAs = ''): Replication {
   if (view.get('NODE', nodeId) === undefined) return record;
-  return withCleanup(record, { nodeId, hostname: hostnameOf(view, nodeId) }, { action: 'CLEANUP_DELETE_SNAPSHOTS' });
+  return withCleanup(
+    record,
+    { nodeId, hostname: hostnameOf(view, nodeId) },
+    { action: 'CLEANUP_DELETE_SNAPSHOTS', keepAs },
+  );
 }
 
 /**

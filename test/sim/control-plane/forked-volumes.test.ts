@@ -281,6 +281,34 @@ test('a node that was a standby only in the lost state keeps its copy when it be
   assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
 });
 
+for (const way of ['promotion', 'restore'])
+  test(`a former owner that was off during a ${way} keeps what it received in the lost state`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies.interval': '2s' } });
+    const { sim } = cluster;
+    const restores = new RestoreCluster(t, cluster, new FakeRepository());
+    await restores.backUp();
+    const saved = await Array.fromAsync(sim.store.capture());
+    const savedPool = structuredClone(cluster.pool(2).replicas);
+    await runOn(sim, 'volume move data node2');
+    cluster.write(2, 'b');
+    await cluster.wait(30);
+    assert.deepEqual([cluster.rows(1), cluster.pool(1).snapshotsOf('data')], [undefined, [['a', 'b']]]);
+    await sim.abdicate();
+    for (const agent of sim.agents) agent.powerOff();
+    await sim.store.restore(ReadableStream.from(saved));
+    cluster.pool(2).replicas = savedPool;
+    cluster.agent(2).disk.states.delete('data');
+    sim.lead();
+    for (const node of [2, 3]) cluster.agent(node).powerOn();
+    await cluster.wait(90);
+    if (way === 'promotion') await runOn(sim, 'volume promote --host-is-off data');
+    else await restores.restore({ source: 'data', node: 'node3' });
+    await cluster.power(1, 'on');
+    await cluster.wait(60);
+    const kept = cluster.record().kept.find(({ hostname }) => hostname === 'node1') ?? assert.fail('nothing was kept');
+    assert.deepEqual(cluster.rows(1, kept.name), ['a', 'b']);
+  });
+
 test('a standby that was off during a move and a restore has not diverged', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '3' } });
   const restores = new RestoreCluster(t, cluster, new FakeRepository());

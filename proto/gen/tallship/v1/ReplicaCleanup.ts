@@ -14,7 +14,7 @@ export interface ReplicaCleanupInput {
   'hostname'?: (string);
   'action'?: (_tallship_v1_CleanupActionInput);
   /**
-   * The name of the ordinary volume that keeps the data.
+   * The name of the ordinary volume that keeps the data. A deletion has it only for a former owner, in case that node has lost its volume.
    */
   'keepAs'?: (string);
   /**
@@ -48,7 +48,7 @@ export interface ReplicaCleanup {
   'hostname': (string);
   'action': (_tallship_v1_CleanupAction);
   /**
-   * The name of the ordinary volume that keeps the data.
+   * The name of the ordinary volume that keeps the data. A deletion has it only for a former owner, in case that node has lost its volume.
    */
   'keepAs': (string);
   /**
