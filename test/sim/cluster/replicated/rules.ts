@@ -229,8 +229,14 @@ export class ReplicatedRules implements DatabaseObserver {
   }
 
   #backedUp(id: string, source: string, view: View): string | undefined {
-    const item = view.get('BACKUP_RUN', id)?.items.find(({ name }) => name === source);
-    const files = Bucket.of(this.#cluster().managers.world).snapshots.get(item?.snapshotId ?? '')?.files;
+    const { snapshots } = Bucket.of(this.#cluster().managers.world);
+    const run = view.get('BACKUP_RUN', id);
+    const snapshotId = run?.items.find(({ name }) => name === source)?.snapshotId ?? '';
+    // Retention can remove the record of a backup while it is being restored. Its snapshots stay until the restore has ended.
+    const tagged = [...snapshots.values()].findLast(({ tags }) =>
+      [`run=${id}`, `item=${source}`].every((tag) => tags.includes(tag)),
+    );
+    const files = (run === undefined ? tagged : snapshots.get(snapshotId))?.files;
     return files && (new Map(files).get('rows') ?? '');
   }
 
