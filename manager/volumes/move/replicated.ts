@@ -11,6 +11,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { activate, generationOf, inspect, runStep, update, type JobContext } from '../replication/context.ts';
 import { prefetch } from '../replication/prefetch.ts';
+import { deleteStandbys } from '../replication/standbys.ts';
 import { edit, hostnameOf, keptName, raiseGeneration, standbyOn, withCleanup } from '../replication/state.ts';
 import { copySnapshot } from '../replication/sync.ts';
 import { settingsOf } from '../settings/labels.ts';
@@ -124,11 +125,12 @@ export async function handOver(context: JobContext, move: VolumeMove): Promise<v
  */
 export function undoActivation(tx: Transaction, { id, activated, replicated, toId }: VolumeMove): void {
   const to = { nodeId: toId, hostname: hostnameOf(tx.view, toId) };
-  // If the target is not a standby, delete its snapshots, because an interrupted first round may have left some that no record lists.
-  for (const source of replicated)
-    edit(tx, source, (record) =>
-      standbyOn(record, toId) === undefined ? withCleanup(record, to, { action: 'CLEANUP_DELETE_SNAPSHOTS' }) : record,
-    );
+  // An additional standby without a complete copy goes at once, or it might get the transfer that the move has given up.
+  for (const source of replicated) {
+    const record = tx.get('REPLICATION', source);
+    const isAdditional = (record?.standbys.length ?? 0) >= settingsOf(tx.view, source).copies;
+    if (isAdditional && standbyOn(record, toId)?.snapshot === undefined) deleteStandbys(tx, source, [toId]);
+  }
   for (const [source, generation] of Object.entries(activated)) {
     edit(tx, source, (record) => {
       const snapshotId = standbyOn(record, toId)?.snapshot?.id ?? '';

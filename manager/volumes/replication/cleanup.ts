@@ -15,11 +15,11 @@ import {
   hasLostHistory,
   keptName,
   newestSnapshotOf,
-  newStandby,
   standbyOn,
   withCleanup,
   withKept,
-  withStandby,
+  withReceiver,
+  withSentGeneration,
 } from './state.ts';
 
 /**
@@ -33,7 +33,9 @@ export function isObsolete({ action, nodeId }: ReplicaCleanup, source: string, v
 }
 
 export async function cleanUp(context: StepContext, source: string, cleanup: ReplicaCleanup): Promise<undefined> {
-  const isIt = (other: ReplicaCleanup): boolean => isEqual({ ...other, error: '' }, { ...cleanup, error: '' });
+  // These fields may change while the cleanup runs.
+  const ignored = { error: '', sentGeneration: 0 };
+  const isIt = (other: ReplicaCleanup): boolean => isEqual({ ...other, ...ignored }, { ...cleanup, ...ignored });
   try {
     const kept = await runCleanup(context, source, cleanup);
     await update(context, (tx) =>
@@ -84,12 +86,14 @@ function unknownSnapshotOf(
   cleanup: ReplicaCleanup,
   view: View,
 ): string | undefined {
-  const { action, keepAs, snapshotId, discarded } = cleanup;
+  const { action, keepAs, snapshotId, sentGeneration } = cleanup;
   const newest = newestSnapshotOf(name, replica, view);
   if (action === 'CLEANUP_KEEP_SNAPSHOT' || newest === snapshotId) return undefined;
   // A former owner's snapshots are redundant only beside its volume. Without it, they may even come from another owner.
   if (keepAs !== '' && replica.volume === 'none') return newest;
-  return action === 'CLEANUP_DELETE_SNAPSHOTS' && hasLostHistory(name, replica, view, discarded) ? newest : undefined;
+  return action === 'CLEANUP_DELETE_SNAPSHOTS' && hasLostHistory(name, replica, view, sentGeneration)
+    ? newest
+    : undefined;
 }
 
 /**
@@ -107,9 +111,11 @@ function afterCleanup(
   if (name !== undefined) keepSetAside(tx, { nodeId, hostname, source: stored.id, name }, operation);
   const record = withKept(stored, name, cleanup, tx.nowMs);
   const ownerId = tx.get('VOLUME', record.id)?.ownerNodeId ?? '';
-  const isSettled = nodeId === ownerId || standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId);
-  if (action === 'CLEANUP_DELETE_SNAPSHOTS' || isSettled) return record;
+  if (action === 'CLEANUP_DELETE_SNAPSHOTS') return record;
+  if (nodeId === ownerId) return { ...record, sourceNodeId: record.sourceNodeId || nodeId };
+  if (standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId))
+    return withSentGeneration(tx, record, (one) => one.nodeId === nodeId);
   return ownerId === ''
     ? withCleanup(record, cleanup, { action: 'CLEANUP_DELETE_SNAPSHOTS' })
-    : withStandby(record, newStandby(cleanup));
+    : withReceiver(tx, record, nodeId);
 }

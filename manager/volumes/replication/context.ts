@@ -103,10 +103,17 @@ export async function activate(
     keepAs: keptName(name, hostname, startedAtMs),
   });
   if (kept === undefined) return;
-  await update(context, (tx) => {
-    keepSetAside(tx, { nodeId, hostname, source: name, name: kept }, operation);
-    edit(tx, name, (record) => withKept(record, kept, { hostname }, tx.nowMs));
-  });
+  await update(context, (tx) => noteKept(tx, { nodeId, hostname, source: name, name: kept }, operation));
+}
+
+/** Records that a node keeps data of the volume `source` in the separate volume `name`. */
+export function noteKept(
+  tx: Transaction,
+  kept: Record<'nodeId' | 'hostname' | 'source' | 'name', string>,
+  operation: KeptOperation,
+): void {
+  keepSetAside(tx, kept, operation);
+  edit(tx, kept.source, (record) => withKept(record, kept.name, kept, tx.nowMs));
 }
 
 /** Waits until the target of a move or a promotion reports its new copies, because they would otherwise count as missing or removed. */

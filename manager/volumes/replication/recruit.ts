@@ -1,25 +1,12 @@
 /** Finds new standby nodes for volumes that have too few. */
-import type { ReplicaSnapshot } from '../../../proto/gen/tallship/v1/ReplicaSnapshot.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
-import type { View } from '../../store/index.ts';
 import { currentNodes, hasUnrecordedData } from '../inventory/node-inventory.ts';
 import { inspect, update, type Inspection, type JobContext } from './context.ts';
 import { groupOf, obstacleOn, standbyNodesOf, type Group } from './group.ts';
 import { deleteStandbys, shortageOf, standbysOf } from './standbys.ts';
-import {
-  createdAtMsOf,
-  divergedGeneration,
-  edit,
-  hasCleanupOn,
-  hasLostHistory,
-  hostnameOf,
-  newestSnapshotOf,
-  newStandby,
-  standbyOn,
-  withDivergedStandby,
-  withStandby,
-} from './state.ts';
+import { edit, hasCleanupOn, hostnameOf, standbyOn, withReceiver } from './state.ts';
+import { keepUnlisted } from './unlisted.ts';
 
 const retryMs = 30_000;
 const inspectMsMax = 10_000;
@@ -52,14 +39,21 @@ function explainOccupied({ view, records }: Group, node: Node): string | undefin
   return other && `${hostname} has other data in a volume named ${other.id}`;
 }
 
-/** What a node has of the group's volumes, or the reason why it cannot become a standby. */
-async function inspectCandidate(context: JobContext, group: Group, node: Node): Promise<Inspection | string> {
+/** Prepares a node to become a standby. Returns the reason if it cannot. */
+async function prepareCandidate(
+  context: JobContext,
+  group: Group,
+  node: Node,
+  owner: Inspection,
+): Promise<string | undefined> {
   const known = obstacleOn(group, node, context.tryPlacement) ?? explainOccupied(group, node);
   if (known !== undefined) return known;
   const { hostname } = node.description;
   try {
     const disk = await inspect(context, node.id, group.sources, inspectMsMax);
-    return disk.obstacle === undefined ? disk : `${hostname}: ${disk.obstacle}`;
+    if (disk.obstacle !== undefined) return `${hostname}: ${disk.obstacle}`;
+    await keepUnlisted(context, group.sources, { nodeId: node.id, disk, owner });
+    return undefined;
   } catch (error) {
     return toAppError(error).message;
   }
@@ -77,13 +71,13 @@ export async function recruit(context: JobContext, source: string): Promise<numb
   const isFutile = unfit.filter(({ obstacle, isEmpty }) => obstacle === '' && !isEmpty).length > group.standbysWanted;
   if (owner.obstacle !== undefined) reasons.unshift(`${hostnameOf(group.view, group.ownerId)}: ${owner.obstacle}`);
   for (const node of owner.obstacle !== undefined || isFutile ? [] : candidatesOf(group)) {
-    const disk = await inspectCandidate(context, group, node);
-    if (typeof disk !== 'string') {
+    const reason = await prepareCandidate(context, group, node, owner);
+    if (reason === undefined) {
       const emptyIds = unfit.flatMap(({ nodeId, isEmpty }) => (isEmpty ? nodeId : []));
-      await addStandby(context, group, { node, disk, owner }, emptyIds);
+      await addStandby(context, group, node, emptyIds);
       return 0;
     }
-    reasons.push(disk);
+    reasons.push(reason);
   }
   const listed =
     reasons.length > reasonsMax ? [...reasons.slice(0, reasonsMax), `${reasons.length - reasonsMax} more`] : reasons;
@@ -92,43 +86,10 @@ export async function recruit(context: JobContext, source: string): Promise<numb
   return retryMs;
 }
 
-interface Recruit {
-  readonly node: Node;
-  readonly disk: Inspection;
-  readonly owner: Inspection;
-}
-
-/**
- * A snapshot on the new node that another owner may have sent, in a state that the managers have given up. In their own state, a member of
- * the cluster deletes its snapshots when it stops being a standby.
- */
-function unexplainedSnapshotOf(
-  source: string,
-  { node, disk, owner }: Recruit,
-  view: View,
-): ReplicaSnapshot | undefined {
-  const replica = disk.of(source);
-  const id = newestSnapshotOf(source, replica, view);
-  // A host that has left the cluster and joined again has already kept its earlier snapshots as a volume.
-  if (id === undefined || createdAtMsOf(id) < node.createdAtMs) return undefined;
-  const hasSeenOtherOwner = replica.generation > 1;
-  if (!hasSeenOtherOwner || owner.of(source).snapshots.includes(id)) return undefined;
-  // Leave a certain divergence to the first round, which lets the user choose a copy.
-  if (hasLostHistory(source, replica, view, undefined)) return undefined;
-  return { id, takenAtMs: createdAtMsOf(id), generation: divergedGeneration };
-}
-
 /**
  * Adds a standby node to all volumes of a group. It replaces the nodes in `emptyIds`, unless they have received a snapshot in the meantime.
  */
-function addStandby(
-  context: JobContext,
-  { sources }: Group,
-  found: Recruit,
-  emptyIds: readonly string[],
-): Promise<void> {
-  const { node } = found;
-  const standby = newStandby({ nodeId: node.id, hostname: node.description.hostname });
+function addStandby(context: JobContext, { sources }: Group, node: Node, emptyIds: readonly string[]): Promise<void> {
   return update(context, (tx) => {
     for (const source of sources) {
       deleteStandbys(
@@ -136,14 +97,9 @@ function addStandby(
         source,
         emptyIds.filter((id) => !standbyOn(tx.get('REPLICATION', source), id)?.snapshot),
       );
-      const snapshot = unexplainedSnapshotOf(source, found, tx.view);
-      edit(tx, source, (record) => {
-        if (standbyOn(record, node.id) !== undefined) return record;
-        // The node becomes a standby once it has kept the snapshot as a volume.
-        return snapshot === undefined
-          ? withStandby(record, standby)
-          : withDivergedStandby(record, { ...standby, snapshot });
-      });
+      edit(tx, source, (record) =>
+        standbyOn(record, node.id) === undefined ? withReceiver(tx, record, node.id) : record,
+      );
     }
   });
 }

@@ -1,4 +1,5 @@
 /** Reconciles the replication records with the rest of the store. The review contacts no node, so one volume cannot delay another. */
+import { isBeingRestored } from '../../../proto/model/backups/restore.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { successorOf } from '../inventory/node-inventory.ts';
@@ -19,6 +20,7 @@ import {
   withCleanup,
   withFreshOwner,
   withoutStandby,
+  withSentGeneration,
 } from './state.ts';
 
 /**
@@ -38,9 +40,13 @@ export function reviewVolume(tx: Transaction, source: string): void {
   // Record `ownerLostAtMs` only while the volume is replicated. Otherwise `turnOff` would remove it again, and each review would trigger
   // the next.
   const isLost = problem !== undefined && (isWanted || groupOf(source, view) !== undefined);
+  // A restore gives the owner a volume before it records that, and must then still know that the standbys had the only data.
+  const staysLost = stored.ownerLostAtMs !== undefined && isBeingSwapped(source, view);
   edit(tx, source, (record) => followNodes(record, ownerId, tx));
+  // New entries get their limit here, and so do those from before format version 7.
+  edit(tx, source, (record) => withSentGeneration(tx, record, ({ sentGeneration }) => sentGeneration === undefined));
   edit(tx, source, ({ ownerLostAtMs = Math.floor(tx.nowMs), ...record }) =>
-    isLost ? { ...record, ownerLostAtMs } : record,
+    isLost || staysLost ? { ...record, ownerLostAtMs } : record,
   );
   const promotion = activePromotion(stored);
   const group = promotion && checkPromotion(view, source);
@@ -49,6 +55,13 @@ export function reviewVolume(tx: Transaction, source: string): void {
   if (stored.convertingNodeId !== '' && !isOn) endConversion(tx, source);
   if (problem === undefined) releaseFence(tx, source);
   if (!isWanted && promotion === undefined) turnOff(tx, stored, groupOf(source, view));
+}
+
+function isBeingSwapped(source: string, view: View): boolean {
+  return isBeingRestored(
+    view.list('RESTORE').filter(({ mayHaveSwapped }) => mayHaveSwapped),
+    source,
+  );
 }
 
 /**

@@ -2,12 +2,11 @@
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
-import type { ReplicaSnapshot } from '../../../proto/gen/tallship/v1/ReplicaSnapshot.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import type { ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { hasBadDisk, hasBadPool, isBarred } from '../../../proto/model/health/conditions.ts';
 import { isEqual, type Node, type Replication } from '../../../proto/model/index.ts';
-import type { Transaction, View } from '../../store/index.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { isMissing, isRolledBack } from '../inventory/node-inventory.ts';
 import { mountsOfTask } from '../inventory/users.ts';
 import { unfinishedTasks } from '../tasks.ts';
@@ -85,19 +84,12 @@ export function newestSnapshotOf(source: string, replica: ReplicaState, view: Vi
 }
 
 /**
- * Whether a node has snapshots from a state that the managers have given up, because it has seen a generation that they cannot have sent it.
- * `discarded` is the last snapshot that they recorded on the node. Only a state that recorded a later one can have pruned it, so the
- * volume's generations since then explain nothing on a node that lacks it.
+ * Whether a node has snapshots from a state that the managers have given up, because it has seen a generation that they have not sent it.
+ * Without `sentGeneration`, which an upgrade on trial does not store, they may have sent any up to the volume's own.
  */
-export function hasLostHistory(
-  source: string,
-  replica: ReplicaState,
-  view: View,
-  discarded: ReplicaSnapshot | undefined,
-): boolean {
+export function hasLostHistory(source: string, replica: ReplicaState, view: View, sentGeneration?: number): boolean {
   if (newestSnapshotOf(source, replica, view) === undefined) return false;
-  const isPruned = discarded !== undefined && !replica.snapshots.includes(discarded.id);
-  return replica.generation > (isPruned ? discarded.generation : (view.get('VOLUME', source)?.generation ?? 0));
+  return replica.generation > (sentGeneration ?? view.get('VOLUME', source)?.generation ?? 0);
 }
 
 export function hasCleanupOn(record: Replication | undefined, nodeId: string): boolean {
@@ -126,10 +118,32 @@ export function newStandby({ nodeId, hostname }: Pick<Standby, 'nodeId' | 'hostn
   return { nodeId, hostname, error: '', imageError: '', obstacle: '' };
 }
 
-/** The snapshot that the managers last recorded on a standby, as the field of a record that gives that snapshot up. */
-function discardedOf(standby: Standby): Pick<Standby, 'discarded'> {
-  const discarded = standby.snapshot ?? standby.discarded;
-  return discarded === undefined ? {} : { discarded };
+function sentGenerationOf({ sentGeneration }: Standby): Pick<Standby, 'sentGeneration'> {
+  return sentGeneration === undefined ? {} : { sentGeneration };
+}
+
+/** Records that the standbys and pending deletions which `isMeant` selects may have been sent the volume's present generation. */
+export function withSentGeneration(
+  tx: Transaction,
+  record: Replication,
+  isMeant: (entry: Standby | ReplicaCleanup) => boolean,
+): Replication {
+  // A trial would not store the field, so each call would count as a change.
+  if (clusterVersion(tx.view) < 7) return record;
+  const sentGeneration = tx.get('VOLUME', record.id)?.generation ?? 0;
+  return {
+    ...record,
+    standbys: record.standbys.map((one) => (isMeant(one) ? { ...one, sentGeneration } : one)),
+    cleanups: record.cleanups.map((one) =>
+      one.action === 'CLEANUP_DELETE_SNAPSHOTS' && isMeant(one) ? { ...one, sentGeneration } : one,
+    ),
+  };
+}
+
+/** Lists a node as a standby that may be sent the volume's present generation. */
+export function withReceiver(tx: Transaction, record: Replication, nodeId: string): Replication {
+  const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
+  return withSentGeneration(tx, withStandby(record, standby), (one) => one.nodeId === nodeId);
 }
 
 export function withStandby(record: Replication, standby: Standby): Replication {
@@ -174,7 +188,7 @@ export function keptSince(sources: readonly string[], hostname: string, sinceMs:
 
 /** Removes a standby from the record, so that it cannot be promoted, and schedules the deletion of its snapshots. */
 export function withDeletedStandby(record: Replication, standby: Standby): Replication {
-  const deletion = { action: 'CLEANUP_DELETE_SNAPSHOTS', ...discardedOf(standby) } as const;
+  const deletion = { action: 'CLEANUP_DELETE_SNAPSHOTS', ...sentGenerationOf(standby) } as const;
   return withCleanup(withoutStandby(record, standby.nodeId), standby, deletion);
 }
 
@@ -211,11 +225,11 @@ export function retryConversion(tx: Transaction, source: string): void {
  * A standby that has data which the previous owner lacks keeps it as a separate volume.
  */
 export function noteReplaced(tx: Transaction, source: string, operation?: KeptOperation): void {
-  const isLost = ownerProblemOf(source, tx.view) !== undefined;
+  const isLost = (ownerProblemOf(source, tx.view) ?? tx.get('REPLICATION', source)?.ownerLostAtMs) !== undefined;
   edit(tx, source, (stored) => {
     const kept = stored.standbys.filter((standby) => isLost || hasDiverged(source, standby, tx.view));
     const record = kept.reduce((all, one) => withDivergedStandby(all, one, operation), stored);
-    const standbys = record.standbys.map((standby) => ({ ...newStandby(standby), ...discardedOf(standby) }));
+    const standbys = record.standbys.map((standby) => ({ ...newStandby(standby), ...sentGenerationOf(standby) }));
     return { ...withFreshOwner(record), standbys, lineage: record.lineage + 1, isFenced: false };
   });
 }

@@ -3,7 +3,11 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { hasBadDisk, hasBadPool } from '../../../proto/model/health/conditions.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import type { Replication } from '../../../proto/model/index.ts';
-import { commonSnapshot, type ReplicaState } from '../../../proto/model/data/replication-steps.ts';
+import {
+  commonSnapshot,
+  type ReplicaState,
+  type VolumeGeneration,
+} from '../../../proto/model/data/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { placeOf } from '../placement/data-faults.ts';
@@ -33,8 +37,10 @@ import {
   newStandby,
   raiseGeneration,
   standbyOn,
+  withReceiver,
   withStandby,
 } from './state.ts';
+import { keepUnlisted } from './unlisted.ts';
 
 const hourMs = 3_600_000;
 const transferMsMax = { incremental: hourMs, full: 48 * hourMs };
@@ -96,12 +102,11 @@ export function isUpToDate({ id: source, standbys }: Replication, owner: Replica
 /** Records what a standby really has if the record cannot be true, as after a restore of the cluster or with a new disk. */
 export function followDisk(tx: Transaction, records: readonly Replication[], nodeId: string, disk: Inspection): void {
   const isLacking = (record: Replication): boolean => {
-    const { snapshot, discarded } = { ...standbyOn(record, nodeId) };
-    const id = (snapshot ?? discarded)?.id;
+    const id = standbyOn(record, nodeId)?.snapshot?.id;
     return id !== undefined && !disk.of(record.id).snapshots.includes(id);
   };
   const isAhead = (record: Replication): boolean =>
-    hasLostHistory(record.id, disk.of(record.id), tx.view, standbyOn(record, nodeId)?.discarded);
+    hasLostHistory(record.id, disk.of(record.id), tx.view, standbyOn(record, nodeId)?.sentGeneration);
   if (!records.some((record) => isLacking(record) || isAhead(record))) return;
   const timesOf = ({ id }: Replication): number[] => disk.of(id).snapshots.map(createdAtMsOf);
   // Give the snapshots a common time only if each volume has exactly one, because only a completed and pruned round shows that they belong
@@ -114,17 +119,18 @@ export function followDisk(tx: Transaction, records: readonly Replication[], nod
       // The target of a move may be no standby yet.
       const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
       if (standby.snapshot?.id !== standbyOn(before, nodeId)?.snapshot?.id) return record;
-      const { snapshot: recorded, discarded: _, ...empty } = standby;
-      // A node can also lose a discarded snapshot with its disk. Forget it then, or the next transfer's generation would look like a divergence.
-      if (recorded === undefined && !isAhead(record)) return isLacking(record) ? withStandby(record, empty) : record;
+      const { snapshot: recorded, ...empty } = standby;
+      if (recorded === undefined && !isAhead(record)) return record;
       // A higher generation means that the snapshot may come from another owner or a restore, in a state that the managers have given up.
       const seen = disk.of(record.id).generation;
       const found = seen > (recorded?.generation ?? 0) ? divergedGeneration : seen;
       const generation = recorded !== undefined && recorded.id === id ? recorded.generation : found;
       return withStandby(record, id === undefined ? empty : { ...empty, snapshot: { id, takenAtMs, generation } });
     });
-    // The divergence is recorded now. Without this, it would be found again after the copy has been kept as a volume.
-    if (isAhead(before)) raiseGeneration(tx, before.id, disk.of(before.id).generation);
+    if (!isAhead(before)) continue;
+    // The divergence is recorded now, so accept the node's generation. Otherwise the divergence would be found again.
+    raiseGeneration(tx, before.id, disk.of(before.id).generation);
+    edit(tx, before.id, (record) => withReceiver(tx, record, nodeId));
   }
 }
 
@@ -165,9 +171,10 @@ class Round {
     );
     let bytes = 0;
     try {
-      // Clear the owner's error before the transfer, which may take hours, because the successful snapshot shows that the owner is healthy.
-      await update(context, (tx) => sources.forEach((one) => edit(tx, one, (record) => ({ ...record, error: '' }))));
-      for (const source of sources) bytes += await this.#send(source, snapshots[source] ?? '', owner, target);
+      // Read the generations first, so that none is higher than the one that is announced.
+      const volumes = sources.map((source) => generationOf(context, source));
+      await update(context, (tx) => this.#announce(tx));
+      for (const volume of volumes) bytes += await this.#send(volume, snapshots[volume.name] ?? '', owner, target);
       await update(context, (tx) => this.#record(tx, snapshots, takenAtMs));
     } finally {
       this.#transfers.inFlight.delete(snapshots);
@@ -212,7 +219,10 @@ class Round {
     // behind.
     const records = this.#records(context.store.view());
     const owner = await inspect(context, this.#ownerId, sources);
+    // This comes before `#checkOwner`, which lists the owner in `sourceNodeId`.
+    await keepUnlisted(context, sources, { nodeId: this.#ownerId, disk: owner, owner });
     await this.#checkOwner(records, owner, target);
+    await keepUnlisted(context, sources, { nodeId: this.#request.toId, disk: target, owner });
     const takenAtMs = Math.floor(context.clock.now());
     const known = sources.flatMap((source) => [
       owner.of(source).basis,
@@ -243,8 +253,10 @@ class Round {
         const found = {
           isOwnerBehind: behind.includes(id),
           ...(owner.of(id).volume === 'plain' && { pooledNodeId: '' }),
+          // `keepUnlisted` cannot see the snapshots in an unusable pool, so it must look again. `isOwnerBehind` needs the node's ID.
+          ...((owner.obstacle === undefined || behind.includes(id)) && { sourceNodeId: this.#ownerId }),
         };
-        edit(tx, id, (record) => ({ ...record, ...found, sourceNodeId: this.#ownerId }));
+        edit(tx, id, (record) => ({ ...record, ...found }));
         // A volume without a generation gets one, or its snapshots would count as diverged after its first change of owner.
         raiseGeneration(tx, id, Math.max(1, owner.of(id).generation, target.of(id).generation));
       }
@@ -261,7 +273,17 @@ class Round {
     if (plain.length > 0) throw fail(`${describeAll(plain, this.#start)} is not in the pool of ${hostname} yet`, plain);
   }
 
-  async #send(source: string, snapshot: string, owner: Inspection, target: Inspection): Promise<number> {
+  /**
+   * Lists the target before it receives anything, so that the records account for a transfer that is interrupted. It also clears the
+   * owner's error: the transfer may take hours, and the new snapshot already shows that the owner is healthy.
+   */
+  #announce(tx: Transaction): void {
+    for (const { id } of this.#records(tx.view))
+      edit(tx, id, (record) => ({ ...withReceiver(tx, record, this.#request.toId), error: '' }));
+  }
+
+  async #send(volume: VolumeGeneration, snapshot: string, owner: Inspection, target: Inspection): Promise<number> {
+    const source = volume.name;
     if (target.of(source).snapshots.includes(snapshot)) return 0;
     const { toId } = this.#request;
     const { refusals } = this.#transfers;
@@ -270,7 +292,7 @@ class Round {
     // After repeated refusals, occasionally send a full snapshot instead of an incremental one, because the parent snapshot may be damaged.
     // A full transfer is costly and does not help against other causes, so it is tried rarely.
     const parent = refused % 20 === 2 ? undefined : commonSnapshot(owner.of(source), target.of(source));
-    const transfer = { volume: generationOf(this.#context, source), snapshot, parent };
+    const transfer = { volume, snapshot, parent };
     const what = `the transfer of ${describeData(source, this.#start)} to ${hostnameOf(this.#start, toId)}`;
     const durationMs = transferMsMax[parent === undefined ? 'full' : 'incremental'];
     const [{ bytes = 0 }] = await withDeadline(this.#context, { what, durationMs }, (signal) =>
@@ -298,8 +320,7 @@ class Round {
         takenAtMs,
         generation: tx.get('VOLUME', record.id)?.generation ?? 0,
       };
-      const { discarded: _, ...standby } =
-        standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
+      const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
       tx.update('REPLICATION', {
         ...withStandby(record, withHealth({ ...standby, snapshot, error: '' }, tx.nowMs)),
         error: '',

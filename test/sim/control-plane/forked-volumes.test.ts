@@ -16,6 +16,8 @@ interface ForkOptions {
   readonly isRestored?: boolean;
   /** Whether node 2's disk goes back with the managers. */
   readonly isNewOwnerRestored?: boolean;
+  /** Whether node 3 is a standby without a snapshot in the state that the managers go back to. */
+  readonly isFirstCopyCut?: boolean;
   /** The nodes that run once the managers have gone back. */
   readonly nodes: readonly number[];
 }
@@ -29,15 +31,22 @@ interface Fork {
 /** In the state that is given up, node 2 takes over without the row `late`, writes `b`, and copies it to node 3. */
 async function fork(
   t: TestContext,
-  { labels, isOnTrial, isRestored, isNewOwnerRestored, nodes }: ForkOptions,
+  { labels, isOnTrial, isRestored, isNewOwnerRestored, isFirstCopyCut, nodes }: ForkOptions,
 ): Promise<Fork> {
   const cluster = await ReplicatedCluster.create(t, {
-    labels: { 'tallship.copies': '3', 'tallship.copies.interval': '2s', ...labels },
+    labels: { 'tallship.copies': isFirstCopyCut ? '2' : '3', 'tallship.copies.interval': '2s', ...labels },
   });
   const { sim } = cluster;
   if (isOnTrial) await sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: formatVersion - 1 }));
+  if (isFirstCopyCut) {
+    sim.replicas.beforeStep = (step, host) => {
+      if (step.type === 'receive' && host === cluster.agent(3)) throw new Error('the transfer was cut');
+    };
+    await cluster.label({ 'tallship.copies': '3' });
+  }
   await cluster.wait(30);
   const saved = await Array.fromAsync(sim.store.capture());
+  sim.replicas.beforeStep = undefined;
   const savedPool = structuredClone(cluster.pool(2).replicas);
   const lateAtMs = sim.clock.now();
   cluster.write(1, 'late');
@@ -176,7 +185,7 @@ test("promoting a diverged copy keeps the standby that has the owner's history",
 /** Returns a cluster in which node 3 is off and has the only copy of the row `b`, and node 1 has since sent a newer snapshot to node 2. */
 async function forkWithLateStandby(
   t: TestContext,
-  options: Pick<ForkOptions, 'isOnTrial' | 'labels'> = {},
+  options: Pick<ForkOptions, 'isOnTrial' | 'labels' | 'isFirstCopyCut'> = {},
 ): Promise<ReplicatedCluster> {
   const { cluster } = await fork(t, { ...options, nodes: [1, 2], isNewOwnerRestored: true });
   cluster.write(1, 'later');
@@ -281,6 +290,54 @@ test('a node that was a standby only in the lost state keeps its copy when it be
   assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
 });
 
+for (const isOnTrial of [false, true])
+  for (const way of ['a move', 'a restore', 'a failed move'])
+    test(`a host that is not listed keeps its copy in ${way} to it${isOnTrial ? ', on trial' : ''}`, async (t) => {
+      const cluster = await forkWithLateStandby(t, { isOnTrial, labels: { 'tallship.copies': '2' } });
+      const restores = new RestoreCluster(t, cluster, new FakeRepository());
+      await restores.backUp();
+      // The volume's generation catches up with that of the lost state.
+      await runOn(cluster.sim, 'volume move data node2');
+      await cluster.power(3, 'on');
+      if (way === 'a failed move') cluster.pool(3).imageError = 'the registry is down';
+      if (way === 'a restore') await restores.restore({ source: 'data', node: 'node3' });
+      else await runOn(cluster.sim, 'volume move --detach data node3');
+      await cluster.wait(90);
+      if (way === 'a failed move')
+        assert.deepEqual([cluster.nodesOf('db'), cluster.pool(3).snapshotsOf('data')], [[2], [['a', 'b']]]);
+      else assert.deepEqual([cluster.nodesOf('db'), keptOnNode3(cluster)], [[3], ['a', 'b']]);
+    });
+
+test('a standby whose first copy was incomplete in the restored state is not overwritten', async (t) => {
+  const cluster = await forkWithLateStandby(t, { isFirstCopyCut: true });
+  await runOn(cluster.sim, 'volume move data node2');
+  await cluster.power(3, 'on');
+  await cluster.wait(90);
+  assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().isOwnerBehind], [[['a', 'b']], true]);
+  await runOn(cluster.sim, 'volume adopt data node2');
+  await cluster.wait(30);
+  assert.deepEqual([keptOnNode3(cluster), cluster.pool(3).snapshotsOf('data')], [['a', 'b'], [['a', 'late', 'later']]]);
+});
+
+test('a first copy that arrives but is never recorded has not diverged', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies.interval': '2s' } });
+  await runOn(cluster.sim, 'volume move data node2');
+  await cluster.wait(30);
+  cluster.write(2, 'b');
+  cluster.sim.replicas.afterStep = (step, host) => {
+    if (step.type === 'receive' && host === cluster.agent(3)) host.powerOff();
+  };
+  await cluster.label({ 'tallship.copies': '3' });
+  await cluster.wait(10);
+  cluster.sim.replicas.afterStep = undefined;
+  assert.deepEqual(cluster.pool(3).snapshotsOf('data'), [['a', 'b']]);
+  cluster.write(2, 'c');
+  await cluster.wait(10);
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().kept], [[['a', 'b', 'c']], []]);
+});
+
 for (const way of ['promotion', 'restore'])
   test(`a former owner that was off during a ${way} keeps what it received in the lost state`, async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies.interval': '2s' } });
@@ -321,6 +378,40 @@ test('a standby that was off during a move and a restore has not diverged', asyn
   await cluster.power(3, 'on');
   await cluster.wait(60);
   assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().kept], [[['a']], []]);
+});
+
+test('the target of a move that fails at its last step has not diverged', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  cluster.sim.replicas.beforeStep = ({ type }) => {
+    if (type === 'seal') throw new Error('the volume has changed');
+  };
+  await runOn(cluster.sim, 'volume move --detach data node3');
+  await cluster.wait(60);
+  const { kept, cleanups } = cluster.record();
+  assert.deepEqual([cluster.nodesOf('db'), cluster.standbys(), kept, cleanups], [[1], ['node2'], [], []]);
+  assert.ok((cluster.sim.store.view().get('VOLUME', 'data')?.generation ?? 0) > 2);
+});
+
+test("a restore onto a lost owner's standby keeps its copy once", async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const restores = new RestoreCluster(t, cluster, new FakeRepository());
+  await restores.backUp();
+  await cluster.wait(90);
+  await cluster.power(1, 'off');
+  await restores.restore({ source: 'data', node: 'node2' });
+  await cluster.wait(60);
+  assert.deepEqual([cluster.standbys(), cluster.record().kept.map(({ hostname }) => hostname)], [['node3'], ['node2']]);
+});
+
+test('a standby that is off when a trial is finished keeps a diverged copy through a later restore', async (t) => {
+  const cluster = await forkWithLateStandby(t, { isOnTrial: true });
+  await cluster.sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion }));
+  const restores = new RestoreCluster(t, cluster, new FakeRepository());
+  await restores.backUp();
+  await restores.restore({ source: 'data' });
+  await cluster.power(3, 'on');
+  await cluster.wait(60);
+  assert.deepEqual([cluster.pool(3).snapshotsOf('data'), cluster.record().isOwnerBehind], [[['a', 'b']], true]);
 });
 
 test('a standby that returns with an older disk after a restore has not diverged', async (t) => {

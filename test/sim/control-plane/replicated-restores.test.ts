@@ -46,6 +46,40 @@ test('a restore for a lost owner warns of a newer standby copy, and keeps it as 
   assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, kept)], [['node3: a'], ['a', 'b']]);
 });
 
+test('a restore onto an owner whose volume was deleted keeps the standby copy as a volume', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  data.write(1, 'b');
+  await data.wait(35);
+  await data.power(1, 'off');
+  data.agent(1).disk.states.delete('data');
+  await data.power(1, 'on');
+  await cluster.restore({ source: 'data', node: 'node1' });
+  await data.wait(60);
+  const kept = data.record().kept.map(({ hostname, name }) => [hostname, data.rows(2, name)]);
+  assert.deepEqual([data.rows(1), kept], [['a'], [['node2', ['a', 'b']]]]);
+  const copies = [2, 3].flatMap((node) => data.pool(node).snapshotsOf('data'));
+  assert.deepEqual(copies, [['a']]);
+});
+
+test('an owner that recovers while a restore downloads is no longer lost, and nothing is kept for it', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  cluster.stepMs = 100_000;
+  const { id } = await cluster.begin({ source: 'data' });
+  data.agent(1).faults.break('pool', 'Read-only file system');
+  await data.wait(45);
+  assert.notEqual(data.record().ownerLostAtMs, undefined);
+  data.agent(1).faults.repair();
+  await data.wait(45);
+  assert.deepEqual([cluster.requests.get(id).isSwitched, data.record().ownerLostAtMs], [false, undefined]);
+  cluster.stepMs = 100;
+  await data.wait(90);
+  assert.deepEqual([cluster.requests.get(id).isSwitched, data.record().kept], [true, []]);
+});
+
 test('a refused promotion names the restore, after which the lost node has the later writes', async (t) => {
   const data = await ReplicatedCluster.create(t);
   const cluster = new RestoreCluster(t, data, new FakeRepository());

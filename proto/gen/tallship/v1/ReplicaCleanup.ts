@@ -3,7 +3,6 @@
 
 import type { CleanupActionInput as _tallship_v1_CleanupActionInput, CleanupAction as _tallship_v1_CleanupAction } from '../../tallship/v1/CleanupAction.ts';
 import type { KeptOperationInput as _tallship_v1_KeptOperationInput, KeptOperation as _tallship_v1_KeptOperation } from '../../tallship/v1/KeptOperation.ts';
-import type { ReplicaSnapshotInput as _tallship_v1_ReplicaSnapshotInput, ReplicaSnapshot as _tallship_v1_ReplicaSnapshot } from '../../tallship/v1/ReplicaSnapshot.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -35,9 +34,9 @@ export interface ReplicaCleanupInput {
    */
   'operation'?: (_tallship_v1_KeptOperationInput);
   /**
-   * The snapshot that was recorded when the deletion of the node's snapshots was decided.
+   * As in Standby.sent_generation, for the deletion of a standby's snapshots.
    */
-  'discarded'?: (_tallship_v1_ReplicaSnapshotInput);
+  'sentGeneration'?: (number | string | Long);
 }
 
 /**
@@ -69,7 +68,7 @@ export interface ReplicaCleanup {
    */
   'operation'?: (_tallship_v1_KeptOperation);
   /**
-   * The snapshot that was recorded when the deletion of the node's snapshots was decided.
+   * As in Standby.sent_generation, for the deletion of a standby's snapshots.
    */
-  'discarded'?: (_tallship_v1_ReplicaSnapshot);
+  'sentGeneration'?: (number);
 }

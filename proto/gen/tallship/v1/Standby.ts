@@ -31,9 +31,10 @@ export interface StandbyInput {
    */
   'obstacle'?: (string);
   /**
-   * The snapshot that was recorded when the volume's data was replaced. It is all that the next snapshot may overwrite.
+   * The highest generation of the volume that the managers may have sent to the node. If the node has seen a higher one, its snapshots come
+   * from a state that the managers have given up.
    */
-  'discarded'?: (_tallship_v1_ReplicaSnapshotInput);
+  'sentGeneration'?: (number | string | Long);
 }
 
 export interface Standby {
@@ -63,7 +64,8 @@ export interface Standby {
    */
   'obstacle': (string);
   /**
-   * The snapshot that was recorded when the volume's data was replaced. It is all that the next snapshot may overwrite.
+   * The highest generation of the volume that the managers may have sent to the node. If the node has seen a higher one, its snapshots come
+   * from a state that the managers have given up.
    */
-  'discarded'?: (_tallship_v1_ReplicaSnapshot);
+  'sentGeneration'?: (number);
 }
