@@ -81,9 +81,10 @@ function followNodes(stored: Replication, ownerId: string, { view, nowMs }: Tran
   };
   const { sourceNodeId } = record;
   if (view.get('VOLUME', record.id)?.isUnverified) return record;
-  // Remember that a standby which became the owner still has its snapshots, so that they are deleted if the owner changes again before the
-  // next round.
-  const hasSnapshots = sourceNodeId === ownerId || standbyOn(record, ownerId) !== undefined;
+  // Remember that a standby, or a node whose cleanup is dropped, still has its snapshots when it becomes the owner, so that they are deleted
+  // if the owner changes again before the next round.
+  const isCleanupDropped = hasCleanupOn(stored, ownerId) && !hasCleanupOn(record, ownerId);
+  const hasSnapshots = sourceNodeId === ownerId || standbyOn(record, ownerId) !== undefined || isCleanupDropped;
   const current = { ...withoutStandby(record, ownerId), sourceNodeId: hasSnapshots ? ownerId : '' };
   if (sourceNodeId === ownerId || sourceNodeId === '') return current;
   // Clear `isFenced` after a change of owner, because only a report from the new owner can show that its tasks are fenced.

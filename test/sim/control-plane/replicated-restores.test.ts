@@ -98,6 +98,23 @@ test('a refused promotion names the restore, after which the lost node has the l
   ]);
 });
 
+test('a former owner that becomes the owner again before its cleanup later deletes its snapshots', async (t) => {
+  const data = await ReplicatedCluster.create(t, { nodes: 4 });
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  await data.power(1, 'off');
+  await data.promote({ isConfirmed: true });
+  await data.wait(35);
+  // Neither the cleanup nor a round can inspect node 1 until it has lost the volume again.
+  const replaced = Promise.withResolvers<void>();
+  data.sim.replicas.beforeStep = (_, { nodeId }) => nodeId === 'node1' && replaced.promise;
+  await data.power(1, 'on');
+  for (const node of ['node1', 'node4']) assert.equal((await cluster.restore({ source: 'data', node })).error, '');
+  replaced.resolve();
+  await data.wait(60);
+  assert.deepEqual([data.standbys().includes('node1'), data.pool(1).snapshotsOf('data')], [false, []]);
+});
+
 test('a standby that was the owner only between two restores deletes its snapshots', async (t) => {
   const data = await ReplicatedCluster.create(t, { nodes: 4 });
   const cluster = new RestoreCluster(t, data, new FakeRepository());
