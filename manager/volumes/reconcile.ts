@@ -15,7 +15,7 @@ import { isHeldByImport } from '../../proto/model/stacks/image-hold.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { usesSource } from './inventory/data-inventory.ts';
 import { discoverAnonymous, withoutObsoletePin } from './inventory/discovery.ts';
-import { entryOn, pinsNothing, stateOn, successorOf } from './inventory/node-inventory.ts';
+import { entryOn, pinsNothing, reportsGone, stateOn, successorOf } from './inventory/node-inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, currentCopies, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './placement/pin.ts';
@@ -150,9 +150,7 @@ function reconcileCopy(volume: Volume, copy: Copy, context: DataContext): Volume
   if (node.status.state !== 'READY') return volume;
   const state = stateOn(view, node, volume.id);
   if (pinsNothing(state)) return withoutCopy(volume, copy);
-  if (copy.state === 'COPY_STALE') {
-    return state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED' ? withoutCopy(volume, copy) : volume;
-  }
+  if (copy.state === 'COPY_STALE') return reportsGone(view, node.id, volume.id) ? withoutCopy(volume, copy) : volume;
   const { hostname, storage } = node.description;
   if (state === 'STORAGE_USED') {
     const { isUnchanged: _, ...rest } = copy;

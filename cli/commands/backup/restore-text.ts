@@ -56,14 +56,16 @@ export function keptLines({ id, items }: RestoreStatus, hasOperations: boolean):
   const names = items.flatMap(({ kept }) => (kept === '' || parseEmptyKept(kept) ? [] : kept));
   const advice = hasOperations && names.length > 0 ? [leftoverAdvice(id, names)] : names.map(setAsideAdvice);
   const places = items.flatMap((item) => {
-    const { kept, hostname } = item;
+    const { kept, hostname, previousHostname, isPreviousGone } = item;
     const here = `What ${describeData(item)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
-    const there = `${item.previousHostname} keeps its copy of ${describeData(item)}, which is now stale.`;
+    const there = isPreviousGone
+      ? `${previousHostname} has no copy of ${describeData(item)}, so this restore cannot be undone.`
+      : `${previousHostname} keeps its copy of ${describeData(item)}, which is now stale.`;
     const ofKept = parseEmptyKept(kept) ? `On ${hostname}, ${describeData(item)} was empty, so no copy is kept.` : here;
     return [...(kept === '' ? [] : [ofKept]), ...(hasLeft(item) ? [there] : [])];
   });
   const lines = [...places, ...advice.map((line) => `  ${line}`)];
-  return lines.length === 0
-    ? []
-    : [...lines.map(printableCell), `To undo this: tsctl backup restore --undo ${shortId(id)}`];
+  const canUndo = lines.length > 0 && !items.some(({ isPreviousGone }) => isPreviousGone);
+  const undo = canUndo ? [`To undo this: tsctl backup restore --undo ${shortId(id)}`] : [];
+  return [...lines, ...undo].map(printableCell);
 }

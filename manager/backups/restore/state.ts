@@ -7,9 +7,16 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
-import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/backups/restore.ts';
+import {
+  isUnderway,
+  itemsAround,
+  type Restore,
+  type RestoreItem,
+  type RestoreStatus,
+} from '../../../proto/model/backups/restore.ts';
 import { describeJobWait, jobBlockingStop, type View } from '../../store/index.ts';
 import { usesSource } from '../../volumes/inventory/data-inventory.ts';
+import { reportsGone } from '../../volumes/inventory/node-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
 
 /** Whether a restore is in progress. No backup may be made or removed during one. */
@@ -30,9 +37,16 @@ export function statusOf({ status, unclean }: Restore, view: View): RestoreStatu
   const job = status.phase === 'RESTORE_STAGING' ? jobBlockingSwap({ status }, view) : undefined;
   return {
     ...status,
+    items: status.items.map((item) => withPreviousPresence(item, view)),
     isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))),
     ...(job && { jobWait: describeJobWait(job) }),
   };
+}
+
+function withPreviousPresence(item: RestoreItem, view: View): RestoreItem {
+  const { data, nodeId, previousNodeId } = item;
+  const isPreviousGone = previousNodeId !== nodeId && reportsGone(view, previousNodeId, data.source);
+  return { ...item, ...(isPreviousGone && { isPreviousGone }) };
 }
 
 /** The job that must end before the restore stops the users of the data. */

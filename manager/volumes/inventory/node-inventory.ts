@@ -75,6 +75,13 @@ export function pinsNothing(state: StorageState | undefined): boolean {
   return state === 'STORAGE_SHARED' || state === 'STORAGE_DISPOSABLE';
 }
 
+/** Whether a node is up, and reports that it does not have a volume or directory. */
+export function reportsGone(view: View, nodeId: string, source: string): boolean {
+  const node = view.get('NODE', nodeId);
+  const state = node?.status.state === 'READY' ? stateOn(view, node, source) : undefined;
+  return state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED';
+}
+
 /** Whether data that was on the node is gone or unmounted, although nobody gave it up. */
 export function isMissing(view: View, node: Node, source: string, copy: Copy | undefined): boolean {
   const state = stateOn(view, node, source);

@@ -47,6 +47,10 @@ export interface RestoreItemInput {
    * For ORIGIN_COPY: the path inside `from` that is copied. Empty if all of `from` is copied.
    */
   'fromSubpath'?: (string);
+  /**
+   * True if the previous node is another one, and reports that it has no copy, so that no undo can return to it. This field is never stored.
+   */
+  'isPreviousGone'?: (boolean);
 }
 
 /**
@@ -89,4 +93,8 @@ export interface RestoreItem {
    * For ORIGIN_COPY: the path inside `from` that is copied. Empty if all of `from` is copied.
    */
   'fromSubpath'?: (string);
+  /**
+   * True if the previous node is another one, and reports that it has no copy, so that no undo can return to it. This field is never stored.
+   */
+  'isPreviousGone'?: (boolean);
 }
