@@ -5,7 +5,6 @@ import { backupConfigId, describeDamage, isDamaged, type BackupItem } from '../.
 import { contentOf } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource, type Service } from '../../../proto/model/index.ts';
 import { exactImageOf, isSameMajor } from '../../../proto/model/data/database-upgrades.ts';
-import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import type { Restore, RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
@@ -30,6 +29,7 @@ import { recordRestore, requireFree, requireNone } from './record.ts';
 import { requireReadableOn } from './repository.ts';
 import { retriedBy, warnOfFailedRelease } from './retry.ts';
 import type { RestorerOptions } from './run.ts';
+import { warnOfNewerStandbys } from './standbys.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
 import { cancelRestore, makeCurrent } from './transitions.ts';
 import { undoItems } from './undo.ts';
@@ -278,19 +278,12 @@ function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restor
   const restore = decode('Restore', encode('Restore', { ...content, id }));
   const { status } = restore;
   const stoppedServices = [...new Set(usersOf(restore, view).map(({ serviceName }) => serviceName))];
-  const warnings = status.items.flatMap(({ data: { source }, anonymous, previousNodeId, previousHostname }) => {
-    if (previousNodeId === '' || isUp(view.get('NODE', previousNodeId))) return [];
-    const stale = `${previousHostname} is unreachable; what it has in ${describeSource(source, anonymous)} stays there as a stale copy`;
-    const replication = view.get('REPLICATION', source);
-    const newer = (replication?.standbys ?? []).filter(
-      ({ snapshot }) => (snapshot?.takenAtMs ?? 0) > status.backupAtMs,
-    );
-    const usable = promotableStandbys(replication).find((one) => newer.includes(one));
-    const advice = usable ? `; use it instead with ${command('volume', 'promote', source, usable.hostname)}` : '';
-    return newer.length > 0
-      ? [stale, `a standby copy of ${describeSource(source, anonymous)} is newer than the backup${advice}`]
-      : [stale];
-  });
+  const stale = status.items.flatMap(({ data: { source }, anonymous, previousNodeId, previousHostname }) =>
+    previousNodeId === '' || isUp(view.get('NODE', previousNodeId))
+      ? []
+      : `${previousHostname} is unreachable; what it has in ${describeSource(source, anonymous)} stays there as a stale copy`,
+  );
+  const newer = new Set(status.items.flatMap((item) => warnOfNewerStandbys(item, status, view)));
   const retried = retriedBy(restore, view);
   const holderIds = clusterVersion(view) >= 4 ? status.items.map(({ previousNodeId }) => previousNodeId) : [];
   return {
@@ -301,7 +294,7 @@ function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restor
       id,
       stoppedServices,
       retriedServices: retried.map(({ spec }) => spec.name),
-      warnings: [...status.warnings, ...warnings, ...retried.flatMap(warnOfFailedRelease)],
+      warnings: [...status.warnings, ...stale, ...newer, ...retried.flatMap(warnOfFailedRelease)],
     },
   };
 }

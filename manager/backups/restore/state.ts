@@ -18,6 +18,7 @@ import { describeJobWait, jobBlockingStop, type View } from '../../store/index.t
 import { usesSource } from '../../volumes/inventory/data-inventory.ts';
 import { reportsGone } from '../../volumes/inventory/node-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
+import { describeKeptStandbys } from './standbys.ts';
 
 /** Whether a restore is in progress. No backup may be made or removed during one. */
 export function isRestoring(view: View): boolean {
@@ -33,12 +34,14 @@ export function isUp(node: Node | undefined): node is Node {
   return node?.status.state === 'READY';
 }
 
-export function statusOf({ status, unclean }: Restore, view: View): RestoreStatus {
+export function statusOf(restore: Restore, view: View): RestoreStatus {
+  const { status, unclean } = restore;
   const job = status.phase === 'RESTORE_STAGING' ? jobBlockingSwap({ status }, view) : undefined;
   return {
     ...status,
     items: status.items.map((item) => withPreviousPresence(item, view)),
     isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))),
+    keptStandbys: describeKeptStandbys(restore, view),
     ...(job && { jobWait: describeJobWait(job) }),
   };
 }

@@ -11,6 +11,7 @@ import { explainAbsence, keptOn, type Kept } from '../../volumes/kept/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
+import { describeKeptStandbys } from './standbys.ts';
 import { isUp } from './state.ts';
 
 /** The restore that has undone the one with this ID. */
@@ -56,7 +57,8 @@ export function isNeededByUndo(view: View, { operation, location, nodeId, hostna
  * Plans an undo, which is a restore from the data that an earlier restore kept. An undo also keeps what it replaces, so it can be undone in
  * turn.
  */
-export function undoItems({ id, status, deploymentId, version }: Restore, view: View): RestoreItem[] {
+export function undoItems(restore: Restore, view: View): RestoreItem[] {
+  const { id, status, deploymentId, version } = restore;
   const refusal = (reason: string): AppError => new AppError('failedPrecondition', `cannot undo ${id}: ${reason}`);
   if (!status.isSwitched) throw refusal('that restore has changed no data');
   // A deployment has replaced the specs together with the data, so only a rollback undoes both.
@@ -71,6 +73,7 @@ export function undoItems({ id, status, deploymentId, version }: Restore, view: 
     const reversal = command('backup', 'restore', '--undo', undo.id.slice(0, 12));
     throw refusal(`that restore was already undone; to reverse the undo, run ${reversal}`);
   }
+  const noData = (reason: string): AppError => refusal([reason, ...describeKeptStandbys(restore, view)].join('; '));
   const volumes = new Volumes(view);
   const items = status.items.flatMap((item): RestoreItem[] => {
     const { data, kept } = item;
@@ -89,14 +92,14 @@ export function undoItems({ id, status, deploymentId, version }: Restore, view: 
       hasLeft &&
       (keptOn(view, node, data.source).operation.id !== id || stateOn(view, node, data.source) !== 'STORAGE_USED')
     )
-      throw refusal(`${hostname} no longer has ${subject} under that name; see \`tsctl volume ls --cluster\``);
+      throw noData(`${hostname} no longer has ${subject} under that name; see \`tsctl volume ls --cluster\``);
     const previousNodeId = currentHolder(volumes, data, presentIdOf(view, item.nodeId, item.hostname));
     const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, data.source);
     const origin = hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT';
     const nodes = { nodeId, hostname, previousNodeId, previousHostname };
     return [{ ...item, ...nodes, origin, from: hasLeft ? '' : kept, bytes: 0, kept: '' }];
   });
-  if (items.length === 0) throw refusal('that restore has replaced no data');
+  if (items.length === 0) throw noData('that restore has replaced no data');
   const split = items.map((item) => explainSplit(item, items, volumes)).find(Boolean);
   if (split !== undefined) throw refusal(split);
   return items;

@@ -220,14 +220,19 @@ export function retryConversion(tx: Transaction, source: string): void {
   );
 }
 
+/** The standbys that may have data which the owner lacks, and that therefore keep it if a user replaces the volume's data. */
+export function standbysToKeep(record: Replication, view: View): Standby[] {
+  const isLost = (ownerProblemOf(record.id, view) ?? record.ownerLostAtMs) !== undefined;
+  return record.standbys.filter((standby) => isLost || hasDiverged(record.id, standby, view));
+}
+
 /**
  * Resets the standbys when a user replaces a volume's data by `adopt`, `forget` or a restore, because they are copies of the previous data.
  * A standby that has data which the previous owner lacks keeps it as a separate volume.
  */
 export function noteReplaced(tx: Transaction, source: string, operation?: KeptOperation): void {
-  const isLost = (ownerProblemOf(source, tx.view) ?? tx.get('REPLICATION', source)?.ownerLostAtMs) !== undefined;
   edit(tx, source, (stored) => {
-    const kept = stored.standbys.filter((standby) => isLost || hasDiverged(source, standby, tx.view));
+    const kept = standbysToKeep(stored, tx.view);
     const record = kept.reduce((all, one) => withDivergedStandby(all, one, operation), stored);
     const standbys = record.standbys.map((standby) => ({ ...newStandby(standby), ...sentGenerationOf(standby) }));
     return { ...withFreshOwner(record), standbys, lineage: record.lineage + 1, isFenced: false };

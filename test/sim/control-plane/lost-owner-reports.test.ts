@@ -1,6 +1,7 @@
 /** What commands say when the owner of a replicated volume is up, but its copy is gone or is about to be removed. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { follow, suggestions } from './follow-advice.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
@@ -34,4 +35,55 @@ test('a restore to another node offers no undo if the owner had only a part of t
     (await cluster.tsctl(`--undo ${out.trim()}`)).err,
     /node1 no longer has the previous data of volume data/,
   );
+});
+
+test("a restore's plan warns of a newer standby copy, and its advice uses that copy", async (t) => {
+  const [data, cluster] = await deletedOnOwner(t);
+  const { out } = await cluster.tsctl('data --dry-run');
+  assert.match(out, /warning: a standby copy of volume data is newer than the backup, and will be set aside on node2/);
+  assert.deepEqual(suggestions(out), ['volume promote data node2']);
+  await follow(data, ...suggestions(out));
+  assert.deepEqual(cluster.seenBy('db', 'data'), ['node2: a,b']);
+});
+
+for (const node of ['node1', 'node2', 'node3'])
+  test(`a restore to ${node} and its refused undo name the volume that keeps the standby copy`, async (t) => {
+    const [data, cluster] = await deletedOnOwner(t);
+    const { code, out, err } = await cluster.tsctl(`data --to ${node}`);
+    assert.equal(code, 0, err);
+    const kept = /node2 (?:keeps|will keep) its standby copy of volume data as volume ([\w-]+)/;
+    const [, name = ''] = kept.exec(err) ?? assert.fail(err);
+    await data.wait(60);
+    assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, name)], [[`${node}: a`], ['a', 'b']]);
+    const undo = await cluster.tsctl(`--undo ${out.trim()}`);
+    assert.deepEqual([undo.code, kept.exec(undo.err)?.[1]], [1, name], undo.err);
+    const [save = '', remove] = suggestions(undo.err).slice(-2);
+    await follow(data, save, `${remove} --yes`);
+    assert.equal(data.rows(2, name), undefined);
+    assert.doesNotMatch((await cluster.tsctl(`--undo ${out.trim()}`)).err, kept);
+  });
+
+test('a restore says that a standby which is down has yet to set its copy aside', async (t) => {
+  const [data, cluster] = await deletedOnOwner(t);
+  await data.power(2, 'off');
+  const { err } = await cluster.tsctl('data');
+  const [, name] = /node2 will keep its standby copy of volume data as volume ([\w-]+)/.exec(err) ?? assert.fail(err);
+  assert.deepEqual(
+    suggestions(err).filter((line) => /promote|diverged/.test(line)),
+    [],
+  );
+  await data.power(2, 'on');
+  await data.wait(60);
+  assert.deepEqual(data.rows(2, name), ['a', 'b']);
+});
+
+test('a restore over a healthy owner says nothing of its standby copy', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  data.write(1, 'b');
+  await data.wait(35);
+  const { err } = await cluster.tsctl('data --to node3');
+  assert.match(err, /node1 keeps its copy of volume data, which is now stale.\nTo undo this/);
+  assert.doesNotMatch(err, /standby copy/);
 });

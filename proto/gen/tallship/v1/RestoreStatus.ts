@@ -65,6 +65,10 @@ export interface RestoreStatusInput {
    * For each job that the restore creates, a sentence that says whether it runs.
    */
   'jobs'?: (string)[];
+  /**
+   * For each standby copy that the restore has set aside, a sentence that names its volume. This field is never stored.
+   */
+  'keptStandbys'?: (string)[];
 }
 
 export interface RestoreStatus {
@@ -126,4 +130,8 @@ export interface RestoreStatus {
    * For each job that the restore creates, a sentence that says whether it runs.
    */
   'jobs': (string)[];
+  /**
+   * For each standby copy that the restore has set aside, a sentence that names its volume. This field is never stored.
+   */
+  'keptStandbys': (string)[];
 }
