@@ -1,7 +1,8 @@
 /** What commands say when the owner of a replicated volume is up, but its copy is gone or is about to be removed. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
-import { follow, suggestions } from './follow-advice.ts';
+import { follow, run, suggestions } from './follow-advice.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
@@ -86,4 +87,17 @@ test('a restore over a healthy owner says nothing of its standby copy', async (t
   const { err } = await cluster.tsctl('data --to node3');
   assert.match(err, /node1 keeps its copy of volume data, which is now stale.\nTo undo this/);
   assert.doesNotMatch(err, /standby copy/);
+});
+
+test("the manual's advice for a volume that was deleted on its owner brings back the standby's rows", async (t) => {
+  const [data, cluster] = await deletedOnOwner(t);
+  const page = readFileSync(new URL('../../../deploy/docs/data-deleted.md', import.meta.url), 'utf8');
+  const [entry] = /^\|.*`missing`.*/m.exec(page) ?? assert.fail('the page has no entry for a missing volume');
+  const outcomes = await run(data, suggestions(entry.replaceAll('NAME', 'data')));
+  assert.deepEqual(
+    outcomes.map(({ code }) => code),
+    [0, 0],
+  );
+  assert.match(outcomes[0]?.out ?? '', /^data +node1 +missing +db +node2 /m);
+  assert.deepEqual(cluster.seenBy('db', 'data'), ['node2: a,b']);
 });
