@@ -26,7 +26,7 @@ import {
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { involves } from '../../volumes/move/state.ts';
-import { hasCleanupOn } from '../../volumes/replication/state.ts';
+import { hasCleanupOn, standbysOutliveRemoval } from '../../volumes/replication/state.ts';
 import { withProtection } from '../../volumes/settings/index.ts';
 import { withStacks } from '../../volumes/stack-ownership.ts';
 import { copyOn, currentCopies } from '../../volumes/volumes.ts';
@@ -63,14 +63,15 @@ export function listVolumeCopies(view: View): VolumeCopy[] {
   const listed = listCopies(view);
   const all = [...listed, ...unlistedLeftovers(view, listed)];
   const sorted = all.toSorted((a, b) => Number(a.source > b.source) - Number(a.source < b.source));
-  return withLeftovers(withProtection(withStacks(sorted, view), view, Date.now()), view);
+  const nowMs = Date.now();
+  return withLeftovers(withProtection(withStacks(sorted, view), view, nowMs), view, nowMs);
 }
 
 /**
  * Sets `leftover`, and corrects the copies that look as if they were in use. A volume's record keeps the services that have used it, so that
  * a rollback or a later deploy returns to the same copy.
  */
-function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] {
+function withLeftovers(copies: readonly VolumeCopy[], view: View, nowMs: number): VolumeCopy[] {
   const mounters = new Mounters(view);
   return copies.map((copy) => {
     const { source, nodeId, status } = copy;
@@ -81,7 +82,7 @@ function withLeftovers(copies: readonly VolumeCopy[], view: View): VolumeCopy[] 
     const services = copy.services.filter(
       (name) => view.byName('SERVICE', name) === undefined || present.some(({ spec }) => spec.name === name),
     );
-    const leftover = leftoverOf(view, copy, node, all);
+    const leftover = leftoverOf(view, copy, node, all, nowMs);
     const isIdle = status === 'active' && present.length === 0;
     const mount = status === 'unpinned' ? view.get('VOLUME', source)?.anonymous : undefined;
     return {
@@ -109,7 +110,13 @@ function exists({ state }: StorageEntry): boolean {
   return ['STORAGE_USED', 'STORAGE_EMPTY', 'STORAGE_FOUND', 'STORAGE_DISPOSABLE'].includes(state);
 }
 
-function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly Mounter[]): Leftover | undefined {
+function leftoverOf(
+  view: View,
+  copy: VolumeCopy,
+  node: Node,
+  mounters: readonly Mounter[],
+  nowMs: number,
+): Leftover | undefined {
   const { source, status } = copy;
   const entry = entryOn(view, node, source);
   if (entry === undefined || !exists(entry)) return undefined;
@@ -122,6 +129,7 @@ function leftoverOf(view: View, copy: VolumeCopy, node: Node, mounters: readonly
   return (
     details && {
       ...details,
+      warnings: [...details.warnings, ...standbyWarnings(view, copy, nowMs)],
       ...(kept.keptAtMs > 0 && { sinceMs: kept.keptAtMs }),
       ...(description !== undefined && {
         operation: {
@@ -251,4 +259,13 @@ function undoWarnings(view: View, kept: Kept): string[] {
   return isNeededByUndo(view, kept)
     ? [`it has the data from before restore ${leftoverIdOf(kept.operation.id)}, which its undo needs`]
     : [];
+}
+
+/** Names the standby copies that are deleted together with the owner's copy. */
+function standbyWarnings(view: View, { source, nodeId }: VolumeCopy, nowMs: number): string[] {
+  const record = view.get('VOLUME', source)?.ownerNodeId === nodeId ? view.get('REPLICATION', source) : undefined;
+  if (record === undefined || standbysOutliveRemoval(record, nowMs)) return [];
+  const hosts = record.standbys.flatMap(({ hostname, snapshot }) => (snapshot ? hostname : [])).toSorted();
+  if (hosts.length === 0) return [];
+  return [`removing it also deletes its standby ${hosts.length === 1 ? 'copy' : 'copies'} on ${hosts.join(', ')}`];
 }

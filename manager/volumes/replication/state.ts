@@ -239,13 +239,21 @@ export function noteReplaced(tx: Transaction, source: string, operation?: KeptOp
   });
 }
 
+/** Whether the owner had lost the data before the volume's removal at `nowMs`, so that the standby copies are all that is left. */
+export function standbysOutliveRemoval(
+  { isOwnerBehind, ownerLostAtMs = Infinity }: Replication,
+  nowMs: number,
+): boolean {
+  return isOwnerBehind || nowMs - ownerLostAtMs > removalMsMax;
+}
+
 /**
  * Deletes the standbys when a volume loses its owner, so that a new volume of the same name inherits nothing. If the owner had lost the
  * data earlier, the standby copies are all that is left, and are kept as separate volumes.
  */
 export function noteRemoved(tx: Transaction, source: string): void {
   edit(tx, source, (stored) => {
-    const wasLost = stored.isOwnerBehind || tx.nowMs - (stored.ownerLostAtMs ?? Infinity) > removalMsMax;
+    const wasLost = standbysOutliveRemoval(stored, tx.nowMs);
     const kept = wasLost ? stored.standbys.reduce((all, one) => withDivergedStandby(all, one), stored) : stored;
     const { lastFailover: _last, promotion: _promotion, ...record } = kept.standbys.reduce(withDeletedStandby, kept);
     return { ...withFreshOwner(record), lineage: record.lineage + 1, isFenced: false, convertingNodeId: '' };

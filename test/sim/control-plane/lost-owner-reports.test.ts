@@ -101,3 +101,14 @@ test("the manual's advice for a volume that was deleted on its owner brings back
   assert.match(outcomes[0]?.out ?? '', /^data +node1 +missing +db +node2 /m);
   assert.deepEqual(cluster.seenBy('db', 'data'), ['node2: a,b']);
 });
+
+for (const flags of ['', '--leftover --yes '])
+  test(`volume rm ${flags}names the standby copies that go with an unused volume`, async (t) => {
+    const data = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '3' } });
+    await data.wait(35);
+    await data.remove('db');
+    const err = await follow(data, `--node node1 volume rm ${flags}data`);
+    assert.match(err, /warning: volume data on node1: removing it also deletes its standby copies on node2, node3\n/);
+    await data.wait(60);
+    assert.deepEqual([data.copies(), data.pool(2).snapshotsOf('data'), data.pool(3).snapshotsOf('data')], [[], [], []]);
+  });
