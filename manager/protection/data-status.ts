@@ -169,7 +169,9 @@ export interface DivergedVolume {
 export function divergedVolumesOf(source: string, view: View): DivergedVolume[] {
   const { lastFailover: last, cleanups = [], kept = [] } = view.get('REPLICATION', source) ?? {};
   const pending = cleanups
-    .filter(({ keepAs, snapshotAtMs }) => snapshotAtMs !== undefined || keepAs === last?.divergedVolume)
+    .filter(
+      ({ keepAs, snapshotAtMs }) => snapshotAtMs !== undefined || (keepAs !== '' && keepAs === last?.divergedVolume),
+    )
     .map(({ keepAs: name, nodeId, hostname }) => ({ name, nodeId, hostname, isPending: true }));
   const present = kept.flatMap(({ name, hostname }) =>
     view

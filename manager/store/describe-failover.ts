@@ -17,6 +17,6 @@ export function describeFailover(failover: Failover): string {
     divergedCopyAtMs === undefined
       ? `later writes are missing; ${describeLossEnd(failover)}`
       : `may lack ${describeDivergedLoss(from, 'the copy was made')}`;
-  const kept = `${from} keeps them in volume ${divergedVolume} if it returns`;
-  return `from ${from} to ${to}; ${copy}, and ${lost}; ${kept}`;
+  const kept = divergedVolume && `; ${from} keeps them in volume ${divergedVolume} if it returns`;
+  return `from ${from} to ${to}; ${copy}, and ${lost}${kept}`;
 }

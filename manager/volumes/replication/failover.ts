@@ -11,7 +11,7 @@ import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replicatio
 import { AppError } from '../../../proto/rpc/index.ts';
 import { isAgentStopped, isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';
 import { sinceVersion5, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
-import { describeAll, describeData } from '../inventory/node-inventory.ts';
+import { describeAll, describeData, reportsGone } from '../inventory/node-inventory.ts';
 import { recordStale } from '../kept/stale.ts';
 import { isReady } from '../move/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
@@ -352,6 +352,8 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     tx.touch('NODE', group.ownerId);
     const { snapshotId, snapshotAtMs, isAutomatic, sources } = promotion;
     const keepAs = keptName(record.id, old.hostname, tx.nowMs);
+    // A sick owner may only be unable to read its copy.
+    const isGone = group.problem === 'missing' && reportsGone(group.view, group.ownerId, record.id);
     const newer = record.standbys.filter((one) => mayExceed(record.id, one, promotion, group.view));
     const rest = withoutStandby(
       newer.reduce((all, one) => withDivergedStandby(all, one, operation), withFreshOwner(record)),
@@ -369,7 +371,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
         isAutomatic,
         snapshotAtMs,
         ...lossOf(group, { nodeId: to.id, takenAtMs: snapshotAtMs }, tx.nowMs),
-        divergedVolume: keepAs,
+        divergedVolume: isGone ? '' : keepAs,
         generation,
         sources,
       },

@@ -89,7 +89,9 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };
   if (lastFailover?.id === id) {
     const { from, to, snapshotAtMs, lostMs, sources, isOwnerConnected, isOwnerFenced, divergedCopyAtMs } = lastFailover;
-    const names = sources.map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? '']);
+    const names = sources
+      .map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? ''])
+      .filter(([, name]) => name !== '');
     return {
       ...status,
       sources,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { describeFailover } from '../../../manager/store/describe-failover.ts';
 import { follow, run, suggestions } from './follow-advice.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
@@ -112,3 +113,13 @@ for (const flags of ['', '--leftover --yes '])
     await data.wait(60);
     assert.deepEqual([data.copies(), data.pool(2).snapshotsOf('data'), data.pool(3).snapshotsOf('data')], [[], [], []]);
   });
+
+test('a promotion announces no diverged volume if the former owner has no copy', async (t) => {
+  const [data] = await deletedOnOwner(t);
+  const err = await follow(data, 'volume promote data');
+  assert.doesNotMatch(err, /diverged/);
+  const event = describeFailover(data.record().lastFailover ?? assert.fail());
+  assert.doesNotMatch(event, /keeps them/);
+  await data.wait(60);
+  assert.deepEqual(data.copies(), ['data node2 active']);
+});

@@ -25,7 +25,7 @@ export interface FailoverInput {
    */
   'lostMs'?: (number | string | Long);
   /**
-   * The name that the old owner's data gets when its node returns.
+   * The name that the old owner's data gets when its node returns. Empty if that node was up and had lost the data.
    */
   'divergedVolume'?: (string);
   /**
@@ -72,7 +72,7 @@ export interface Failover {
    */
   'lostMs': (number);
   /**
-   * The name that the old owner's data gets when its node returns.
+   * The name that the old owner's data gets when its node returns. Empty if that node was up and had lost the data.
    */
   'divergedVolume': (string);
   /**

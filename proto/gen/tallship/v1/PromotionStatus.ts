@@ -23,7 +23,7 @@ export interface PromotionStatusInput {
   'snapshotAtMs'?: (number | string | Long);
   'lostMs'?: (number | string | Long);
   /**
-   * For each source, the name of the volume that will keep the old owner's data. Set with PROMOTION_DONE.
+   * For each source that the old owner may still have, the name of the volume that will keep that data. Set with PROMOTION_DONE.
    */
   'divergedVolumes'?: ({[key: string]: string});
   'error'?: (string);
@@ -72,7 +72,7 @@ export interface PromotionStatus {
   'snapshotAtMs': (number);
   'lostMs': (number);
   /**
-   * For each source, the name of the volume that will keep the old owner's data. Set with PROMOTION_DONE.
+   * For each source that the old owner may still have, the name of the volume that will keep that data. Set with PROMOTION_DONE.
    */
   'divergedVolumes': ({[key: string]: string});
   'error': (string);
