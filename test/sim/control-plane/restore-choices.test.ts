@@ -99,3 +99,19 @@ test('each name that a backup lists restores that item, and no other copy', asyn
   const { code, err } = await cluster.tsctl('wiki_web:/drafts -f');
   assert.deepEqual([code, rows.get(source)], [0, ['old']], err);
 });
+
+test('a stack that still has a service gets only its data back, on which a later deploy starts', async (t) => {
+  const cluster = await wiki(t);
+  const { data } = cluster;
+  await cluster.backUp();
+  await data.remove('wiki_store');
+  data.agent(1).disk.remove(['wiki_pages']);
+  await data.settle();
+  const { phase, created } = await cluster.restore({ stack: 'wiki' });
+  assert.deepEqual(
+    [phase, created, data.sim.store.view().byName('SERVICE', 'wiki_store')],
+    ['RESTORE_DONE', [], undefined],
+  );
+  await data.deploy('wiki_store', ['wiki_pages'], { labels });
+  assert.match(cluster.seenBy('wiki_store', 'wiki_pages').join(), /^node\d: old$/);
+});
