@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { after, describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bounded, checkDamaged, chunksOf, damage, edits } from '../proto/testing/damage.ts';
 import { show } from './client/console.ts';
 import { packFiles, unpackFiles } from './client/tar.ts';

@@ -10,8 +10,9 @@ declare const TALLSHIP_PROGRAM: { readonly file: string; readonly digest: string
 
 type Program = (require: NodeJS.Require, meta: Pick<ImportMeta, 'url' | 'dirname'>) => Promise<void>;
 
+// Releases up to 0.5.0 ran on Node 20.16 and 22.3, and the pipelines that were written for them must keep working.
 if (typeof process.getBuiltinModule !== 'function') {
-  console.error(`tsctl: Node.js 20.16, 22.3 or later is required; this is ${process.version}`);
+  console.error(`tsctl: Node.js 26 or later is required; this is ${process.version}`);
   process.exit(1);
 }
 const { url, dirname } = import.meta;

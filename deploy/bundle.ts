@@ -43,7 +43,7 @@ const shared: BuildOptions = {
   bundle: true,
   format: 'esm',
   platform: 'node',
-  // Hosts run Node 24, but the npm package's client runs on the user's Node.
+  // Hosts run Node 26, but the npm package's client runs on the user's Node.
   target: 'node20.16',
   // The bundle is minified, because the agent keeps its source text in memory. Names are kept and lines stay short, so that stack traces
   // remain useful.

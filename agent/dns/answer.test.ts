@@ -69,7 +69,7 @@ test('addresses lead back to names', () => {
   assert.equal(reverseAddress('1.2.3.in-addr.arpa'), undefined);
 });
 
-test('packets that are no single question get no answer, whatever is in them', () => {
+test('packets that are no single question get no answer, whatever is in them', async () => {
   const question = { name: 'web', type: 'A' } as const;
   const refused = [
     Buffer.alloc(0),
@@ -78,7 +78,7 @@ test('packets that are no single question get no answer, whatever is in them', (
     encode({ type: 'query', id: 1, questions: [question, question] }),
   ];
   for (const packet of refused) assert.equal(parseQuery(packet, 'udp'), undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
       const query = parseQuery(Buffer.from(bytes), 'udp');
       if (query !== undefined) refuseName(query);

@@ -74,7 +74,7 @@ function queryTcp({ descriptor, address, query, resolve }: Exchange): () => void
 
 export function onMessages(socket: Socket, onMessage: (packet: Buffer) => void): void {
   let received = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
     while (received.length >= 2 && received.length >= received.readUInt16BE(0) + 2) {
       const end = received.readUInt16BE(0) + 2;

@@ -156,7 +156,10 @@ test('syslog, gelf and fluentd servers get every line', async () => {
   await once(udp, 'listening');
   const messages: Buffer[] = [];
   udp.on('message', (message) => messages.push(message));
-  const tcp = createServer((socket) => socket.on('data', (chunk) => messages.push(chunk))).listen(0, '127.0.0.1');
+  const tcp = createServer((socket) => socket.on('data', (chunk: Buffer) => messages.push(chunk))).listen(
+    0,
+    '127.0.0.1',
+  );
   await once(tcp, 'listening');
   const tcpAddress = tcp.address();
   const [udpPort, tcpPort] = [udp.address().port, typeof tcpAddress === 'object' ? tcpAddress?.port : 0];

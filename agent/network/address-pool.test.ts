@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatCidr, parseAddress } from '../../proto/model/network/cidr.ts';
 import { canonical, parseSubnet, subnetHas } from './ip.ts';
 import { nextAddress, nextSubnet, uniqueLocalSubnet } from './address-pool.ts';
@@ -30,8 +30,8 @@ test('a new network gets the first private subnet that overlaps nothing', () => 
   assert.match(uniqueLocalSubnet('0123456789abcdef'), /^fd01:2345:6789:abcd::\/64$/);
 });
 
-test('texts and numbers of addresses agree in both families', () => {
-  fc.assert(
+test('texts and numbers of addresses agree in both families', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (text) => {
       const family = text.includes(':') ? 'ipv6' : 'ipv4';
       assert.deepEqual(parseAddress(canonical(text)), parseAddress(text));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { withHeldNotes } from './held-notes.ts';
 import { note, noteUnwrapped, print, printMessage, type Io } from './io.ts';
 import { hang, screenRows, screenWidth } from './wrap.ts';
@@ -51,7 +51,7 @@ test('colours and accents take no columns, and wide characters take two', () => 
   );
 });
 
-test('any message keeps its words, and only a single word exceeds the width', () => {
+test('any message keeps its words, and only a single word exceeds the width', async () => {
   const word = fc.string({ unit: fc.constantFrom('x', '語', ',', '/', '-'), minLength: 1, maxLength: 70, size: 'max' });
   const property = fc.property(fc.array(word, { minLength: 1 }), (words) => {
     const lines = hang(words.join(' '), 80);
@@ -64,7 +64,7 @@ test('any message keeps its words, and only a single word exceeds the width', ()
       [],
     );
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('only messages on a terminal are wrapped', async () => {

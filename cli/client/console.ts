@@ -22,7 +22,7 @@ export async function attachConsole(
   options: ConsoleOptions,
 ): Promise<'ended' | 'detached'> {
   const restore = options.tty ? followTerminal(io, options) : () => undefined;
-  const left = options.interactive ? forwardInput(io, socket, options) : new Promise<'detached'>(() => undefined);
+  const left = options.interactive ? forwardInput(io.stdin, socket, options) : new Promise<'detached'>(() => undefined);
   const shown = show(socket, io, multiplexed).then(() => 'ended' as const);
   const interrupted = once(io.signal, 'abort').then(() => {
     throw new AppError('cancelled', 'interrupted', io.signal.reason);
@@ -32,12 +32,12 @@ export async function attachConsole(
   } finally {
     restore();
     socket.destroy();
-    if (options.interactive) release(io);
+    if (options.interactive) release(io.stdin);
   }
 }
 
 /** Stops reading standard input, so that it does not keep tsctl from exiting. */
-function release({ stdin }: Io): void {
+function release(stdin: NodeJS.ReadableStream): void {
   stdin.removeAllListeners('data');
   stdin.pause();
   if ('unref' in stdin && typeof stdin.unref === 'function') stdin.unref();
@@ -53,15 +53,20 @@ function followTerminal(io: Io, { interactive, resize }: ConsoleOptions): () => 
   };
   const raw = interactive && 'setRawMode' in stdin && isTerminal(stdin) ? stdin : undefined;
   raw?.setRawMode(true);
-  stdout.on('resize', sendSize);
+  const events: NodeJS.EventEmitter = stdout;
+  events.on('resize', sendSize);
   sendSize();
   return () => {
     raw?.setRawMode(false);
-    stdout.removeListener('resize', sendSize);
+    events.removeListener('resize', sendSize);
   };
 }
 
-function forwardInput(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions): Promise<'detached'> {
+function forwardInput(
+  stdin: NodeJS.ReadableStream,
+  socket: Duplex,
+  { tty, detachKeys = '' }: ConsoleOptions,
+): Promise<'detached'> {
   const { promise, resolve } = Promise.withResolvers<'detached'>();
   const keys = parseDetachKeys(detachKeys);
   if (keys === undefined)
@@ -70,17 +75,17 @@ function forwardInput(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleO
       `--detach-keys: invalid key sequence ${detachKeys}; expected a list such as ctrl-p,ctrl-q`,
     );
   const watcher = new DetachWatcher(keys);
-  io.stdin.on('data', (chunk: Buffer | string) => {
+  stdin.on('data', (chunk: Buffer | string) => {
     const typed = Buffer.from(chunk);
     const { data, detached } = tty ? watcher.feed(typed) : { data: typed, detached: false };
     if (data.length > 0 && socket.writable && !socket.write(data)) {
-      io.stdin.pause();
-      socket.once('drain', () => io.stdin.resume());
+      stdin.pause();
+      socket.once('drain', () => stdin.resume());
     }
     if (detached) resolve('detached');
   });
   // When standard input ends, close only the sending side of the socket, so that the process's remaining output still arrives.
-  io.stdin.on('end', () => socket.end());
+  stdin.on('end', () => socket.end());
   return promise;
 }
 

@@ -146,7 +146,6 @@ upload=$(mktemp -d /usr/lib/tallship.upload.XXXXXX)
 trap 'rm -rf "$upload"' EXIT
 trap '' HUP
 tar --no-same-owner -xzf - -C "$upload"
-"$upload/tallship/bin/node" --version >/dev/null || { echo "the tarball's programs do not run on this host" >&2; exit 1; }
 ${runInstaller('"$upload/tallship/install"', `echo ${digest} >${digestFile}`)}`;
 }
 

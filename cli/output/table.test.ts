@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listLines, type Listing } from './list.ts';
 import { shorten } from './units.ts';
 
@@ -83,7 +83,7 @@ test('a terminal of unknown size counts as 80 columns', async () => {
 test('any table fits 80 columns and loses no text', async () => {
   const cell = fc.string({ unit: fc.constantFrom('x', 'x', 'x', 'x', ' ', ',', '\n'), maxLength: 200, size: 'max' });
   const count = (texts: readonly string[]): number => texts.join('').replaceAll(/[^x]/g, '').length;
-  const property = fc.asyncProperty(fc.array(fc.record({ name: cell, ports: cell, error: cell })), async (some) => {
+  const property = fc.property(fc.array(fc.record({ name: cell, ports: cell, error: cell })), async (some) => {
     const lines = await listLines(listing, some, {}, 80);
     assert.deepEqual(
       lines.filter(({ length }) => length > 80),

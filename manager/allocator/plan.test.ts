@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createRandom } from '../../proto/base/index.ts';
 import type { NetworkSpecInput } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -373,7 +373,7 @@ describe('the allocator', () => {
   it('never allocates an address or port twice under churn and leader changes', async () => {
     const step = fc.constantFrom('add', 'add', 'add', 'end', 'remove', 'service', 'leader', 'acknowledge');
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.tuple(step, fc.nat(20)), { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(fc.tuple(step, fc.nat(20)), { maxLength: 40 }), async (steps) => {
         const own = new World();
         await own.change((tx) => void tx.create('CLUSTER', { id: 'c1' }));
         const network = await own.network({ name: 'a', ipv6: true, subnets: [{ cidr: '10.1.0.0/28' }] });

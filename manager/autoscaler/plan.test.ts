@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planReplicas, type Decision, type Situation } from './plan.ts';
 
 const policy = { min: 2, max: 50, cpuPercent: 60, memoryPercent: 0, requestsPerSecond: 0, windowMs: 300_000 };
@@ -86,9 +86,9 @@ it('keeps to its rate and its range on absurd loads', () => {
   assert.deepEqual([follow(2, [1e18]), follow(40, [Infinity]), decide(8, -1e18).replicas], [[6], [50], 2]);
 });
 
-it('never reverses a scale-up within the window, and settles on a constant load', () => {
+it('never reverses a scale-up within the window, and settles on a constant load', async () => {
   const load = fc.integer({ min: 0, max: 4000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(load, { maxLength: 150, size: 'max' }), load, (noise, last) => {
       const counts = [2, ...follow(2, [...noise, ...times(100, last)])];
       let grownAt = -Infinity;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeInput } from '../../proto/gen/tallship/v1/Node.ts';
 import type { ServiceInput } from '../../proto/gen/tallship/v1/Service.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
@@ -150,7 +150,7 @@ const bySlot = (tasks: readonly Task[]): Map<number, Task[]> => Map.groupBy(task
 describe('planService', () => {
   it('converges when its plans are applied', async () => {
     await fc.assert(
-      fc.asyncProperty(anyWorld, async (world) => {
+      fc.property(anyWorld, async (world) => {
         const store = await build(world);
         // Several rounds are needed: a stopped task enters the history and is pruned later.
         for (let round = 0; round < 6; round += 1) await carryOut(store, planNow(store));
@@ -162,7 +162,7 @@ describe('planService', () => {
 
   it('runs one task per slot unless the order is start-first', async () => {
     await fc.assert(
-      fc.asyncProperty(anyWorld, async (world) => {
+      fc.property(anyWorld, async (world) => {
         const store = await build(world);
         await carryOut(store, planNow(store));
         await carryOut(store, planNow(store));

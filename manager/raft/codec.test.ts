@@ -63,16 +63,16 @@ function plainMessage(value: Message | undefined): unknown {
 }
 
 describe('the codec of Raft messages', () => {
-  it('gives back what went in', () => {
-    fc.assert(
+  it('gives back what went in', async () => {
+    await fc.assert(
       fc.property(fc.oneof(message, snapshotMessage), (sent) => {
         assert.deepEqual(plainMessage(decodeMessage(encodeMessage(sent))), plainMessage(sent));
       }),
     );
   });
 
-  it('takes no message that is cut off or has more behind it', () => {
-    fc.assert(
+  it('takes no message that is cut off or has more behind it', async () => {
+    await fc.assert(
       fc.property(fc.oneof(message, snapshotMessage), fc.nat(), (sent, at) => {
         const encoded = encodeMessage(sent);
         assert.equal(decodeMessage(encoded.subarray(0, at % encoded.length)), undefined);
@@ -81,8 +81,8 @@ describe('the codec of Raft messages', () => {
     );
   });
 
-  it('never throws on what strangers send', () => {
-    fc.assert(
+  it('never throws on what strangers send', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
         decodeMessage(noise);
         decodeContent(noise);

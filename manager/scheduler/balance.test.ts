@@ -84,7 +84,7 @@ test('after the moves every service is spread to within one task, and no more is
     }),
   );
   await fc.assert(
-    fc.asyncProperty(cluster, async ({ nodes, places }) => {
+    fc.property(cluster, async ({ nodes, places }) => {
       const moves = new Map((await plan(await build(places, nodes))).map(({ taskId, toNodeId }) => [taskId, toNodeId]));
       const after = places.map((tasks, index) =>
         tasks.map((node, slot) => Number((moves.get(`${services[index]}${slot}`) ?? `n${node}`).slice(1))),

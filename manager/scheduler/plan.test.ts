@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeInput } from '../../proto/gen/tallship/v1/Node.ts';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
@@ -127,7 +127,7 @@ describe('tasks', () => {
 
   it('are spread so that nodes differ by at most one, as far as what already runs allows', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.constantFrom(...nodeNames), { maxLength: 9 }),
         fc.integer({ min: 1, max: 20 }),
         async (before, more) => {
@@ -149,7 +149,7 @@ describe('tasks', () => {
   it('never take more than a node has', async () => {
     const capacity = fc.integer({ min: 0, max: 6 });
     await fc.assert(
-      fc.asyncProperty(fc.tuple(capacity, capacity, capacity, capacity), async (sizes) => {
+      fc.property(fc.tuple(capacity, capacity, capacity, capacity), async (sizes) => {
         const sized = nodes.map((node, at) => ({
           ...node,
           description: { resources: { memoryBytes: sizes[at] ?? 0 } },

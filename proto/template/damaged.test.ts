@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bounded, checkDamaged, damage, edits } from '../testing/damage.ts';
 import { evaluate } from './evaluate.ts';
 import { functions } from './functions.ts';

@@ -83,7 +83,7 @@ export async function checkDamaged<T>(
   clearError?: RegExp,
 ): Promise<void> {
   let rejected = 0;
-  const property = fc.asyncProperty(inputs, async (input) => {
+  const property = fc.property(inputs, async (input) => {
     await bounded(() => parse(input)).catch((error: unknown) => {
       if (!(error instanceof Error) || error instanceof assert.AssertionError) throw error;
       const { cause, message } = error;

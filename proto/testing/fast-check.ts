@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Every run checks the same inputs, unless `TALLSHIP_FUZZ_SEED` selects others. */
 fc.configureGlobal({ seed: Number(process.env['TALLSHIP_FUZZ_SEED'] ?? 1) });

@@ -53,7 +53,7 @@ function collect(stream: http2.Http2Stream, onEnd: (message: Buffer) => void): v
 
 export function serveKv(address: string, answer: (call: Call, request: Buffer) => Promise<Buffer>): void {
   const server = http2.createServer({ settings: { maxConcurrentStreams: 1000 } });
-  server.on('stream', (stream, { ':path': path }) => {
+  server.on('stream', (stream: http2.ServerHttp2Stream, { ':path': path }) => {
     // A client that has gone.
     stream.on('error', () => undefined);
     const fail = (error: unknown): void => {

@@ -132,7 +132,7 @@ if (inOwnMounts(import.meta.filename)) {
     // In the agents' protocol: which keys are there? None.
     const [question, answer] = [Buffer.from('000000010b', 'hex'), Buffer.from('000000050c00000000', 'hex')];
     const agent = createServer((socket) =>
-      socket.on('data', (asked) => asked.equals(question) && socket.write(answer)),
+      socket.on('data', (asked: Buffer) => asked.equals(question) && socket.write(answer)),
     );
     agent.listen(join(folder, 'agent'));
     // The only program of a minimal Debian that talks to a socket by itself.

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { loadSync } from '@grpc/proto-loader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as z from 'zod';
 
 /** Random messages, generated from the proto's descriptors so that a new field is covered without an edit here. */

@@ -71,17 +71,17 @@ const nameOf = (id: string): string => id && `name-${id}`;
 
 describe('a spec that a Go client reads and writes back', () => {
   for (const [version, unknown] of Object.entries(unknownKeys)) {
-    it(`is unchanged for any service, with API ${version}`, () => {
+    it(`is unchanged for any service, with API ${version}`, async () => {
       const property = fc.property(services, fc.boolean(), (spec, insertDefaults) => {
         const body = throughGo(showServiceSpec(spec, { nameOf }, insertDefaults), 'ServiceSpec', unknown);
         refuseFields('POST /services/{id}/update', body);
         assert.deepEqual(updateServiceSpec(spec, body, { nameOf, version }), spec);
       });
-      fc.assert(property, { numRuns: 200 });
+      await fc.assert(property, { numRuns: 200 });
     });
   }
 
-  it('changes only in the field that the client edited', () => {
+  it('changes only in the field that the client edited', async () => {
     const edit = { TaskTemplate: { ContainerSpec: { Env: ['EDITED=1'] } } };
     const property = fc.property(services, (random) => {
       const spec = { ...random, engineJson: '', exactDurationsNs: {} };
@@ -89,19 +89,19 @@ describe('a spec that a Go client reads and writes back', () => {
       const task = { ...spec.task, container: { ...spec.task.container, env: ['EDITED=1'] } };
       assert.deepEqual(updateServiceSpec(spec, body, { nameOf }), { ...spec, task });
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('keeps every key when it is written as a new service', () => {
+  it('keeps every key when it is written as a new service', async () => {
     const copy = (json: Json): Json => showServiceSpec(toServiceSpec(json), { nameOf });
     const property = fc.property(services, (spec) => {
       const shown = copy(throughGo(showServiceSpec(spec, { nameOf }), 'ServiceSpec'));
       assert.deepEqual(copy(throughGo(shown, 'ServiceSpec')), shown);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('is unchanged for any cluster, node and config', () => {
+  it('is unchanged for any cluster, node and config', async () => {
     const [clusters, nodes, configs] = [
       arbitraryMessage('ClusterSpec'),
       arbitraryMessage('NodeSpec'),
@@ -116,6 +116,6 @@ describe('a spec that a Go client reads and writes back', () => {
       const written = dataSpec.read(throughGo(dataSpec.write(config, {}), 'ConfigSpec'), {});
       assert.deepEqual(decode('DataSpec', encode('DataSpec', written)), config);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });

@@ -24,12 +24,10 @@ export const proxyPids = `grep -las '/ingress/haproxy[.]cfg' /proc/[0-9]*/cmdlin
 
 async function listed(): Promise<string[]> {
   const { stdout } = await tryTsctl(cluster, ['status', '--all', '-o', 'json']);
-  return (
-    (JSON.parse(stdout) as OpenProblem[])
-      // The lab's hosts share the disk and the memory of the machine that runs the test, which may be short of either.
-      .filter(({ kind }) => !['disk-filling', 'bind-filling', 'memory-low'].includes(kind))
-      .map(({ severity, kind, title, cause }) => `${severity} ${kind}: ${title}: ${cause}`)
-  );
+  return (JSON.parse(stdout) as OpenProblem[])
+    // The lab's hosts share the disk and the memory of the machine that runs the test, which may be short of either.
+    .filter(({ kind }) => !['disk-filling', 'bind-filling', 'memory-low'].includes(kind))
+    .map(({ severity, kind, title, cause }) => `${severity} ${kind}: ${title}: ${cause}`);
 }
 
 /** Waits until the list has all of `expected`, and nothing else but `allowed`. */

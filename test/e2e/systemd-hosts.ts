@@ -28,7 +28,7 @@ export const skipSystemdHosts =
   node.skip ||
   skipUnless(['debootstrap', 'dpkg-scanpackages'].every(findProgram), 'debootstrap or dpkg-dev is not installed');
 
-/** The hosts `vm1`, `vm2`, … of `deploy/lab/systemd-hosts`, and a user's computer with the oldest supported Node.js. */
+/** The hosts `vm1`, `vm2`, … of `deploy/lab/systemd-hosts`, and a user's computer with the oldest Node.js that tsctl runs on. */
 export class SystemdHosts {
   readonly names: readonly string[];
   /** The user's home directory, which is `/root` on the user's computer. */

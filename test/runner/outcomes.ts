@@ -29,7 +29,9 @@ export default async function* outcomes(events: AsyncIterable<TestEvent>): Async
     const cause: unknown = error.cause;
     const isHookTimeout =
       failureType === 'hookFailed' && typeof cause === 'string' && cause.startsWith('test timed out');
-    const isTimeout = isHookTimeout || failureType === 'testTimeoutFailure' || error.cause?.name === 'TimeoutError';
+    const isWaitTimeout =
+      typeof cause === 'object' && cause !== null && 'name' in cause && cause.name === 'TimeoutError';
+    const isTimeout = isHookTimeout || isWaitTimeout || failureType === 'testTimeoutFailure';
     yield isTimeout ? 'timeout\n' : 'error\n';
   }
   // Node names the file that defines a test. A failure in a helper, or in no file, may belong to any test file.

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { Duplex } from 'node:stream';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -63,7 +63,7 @@ function upgrade(exchange: Exchange): ReturnType<Exchange['hijack']> {
   if (connection.readableLength === 0) return connection;
   // Wrap a socket that has buffered data in a plain stream. Node's HTTP/2 reads a socket's buffered data one tick later, and throws an
   // uncaught error if the session has ended by then. Other streams do not have this problem.
-  return guarded(Duplex.from({ readable: connection, writable: connection }));
+  return guarded(duplexOf({ readable: connection, writable: connection }));
 }
 
 const messageBytesMax = 16 << 20;

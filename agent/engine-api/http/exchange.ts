@@ -1,8 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Duplex, PassThrough } from 'node:stream';
+import { type Duplex, PassThrough } from 'node:stream';
 import type { Readable, Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { ZodType } from 'zod';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { scopeOf, type RequestScope } from '../../../proto/rpc/rights/request-scope.ts';
 import { parseFilters } from '../filters.ts';
@@ -223,7 +224,7 @@ export function httpResponder(response: ServerResponse): Responder {
         // here.
         const upgrade = { Connection: 'Upgrade', Upgrade: headers.upgrade };
         response.writeHead(101, 'UPGRADED', { 'Content-Type': contentType, ...upgrade }).flushHeaders();
-        return Duplex.from({ readable: inputBehind(response.req), writable: socket });
+        return duplexOf({ readable: inputBehind(response.req), writable: socket });
       }
       // A client that did not ask for an upgrade reads the body until the connection closes.
       response.shouldKeepAlive = false;
@@ -231,7 +232,7 @@ export function httpResponder(response: ServerResponse): Responder {
       response.writeHead(200, { 'Content-Type': contentType });
       response.flushHeaders();
       const isCounted = headers['content-length'] !== undefined;
-      return Duplex.from({ readable: isCounted ? inputBehind(response.req) : response.req, writable: response });
+      return duplexOf({ readable: isCounted ? inputBehind(response.req) : response.req, writable: response });
     },
     hasBegun: () => response.headersSent,
   };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bounded, checkDamaged, chunksOf, damage, edits } from '../../../proto/testing/damage.ts';
 import type { TarEntry } from './entry.ts';
 import { paxRecord } from './pax.ts';

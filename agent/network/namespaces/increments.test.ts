@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runOrThrow } from '../../host/index.ts';
 import { readBalancer } from '../balancer/balancer-rules.ts';
 import { ingressState } from './host-plan.ts';
@@ -55,7 +55,7 @@ function answersOf(index: NetworkIndex): unknown[] {
   return names.map((name) => clusterNames(index).answers.get(name)?.ipv4.toSorted());
 }
 
-test('increments give the same steps, backends and names as planning from scratch', () => {
+test('increments give the same steps, backends and names as planning from scratch', async () => {
   const property = fc.property(fc.array(anyChange, { minLength: 8, maxLength: 15 }), (changes) => {
     const index = new NetworkIndex(network.id);
     const rebuilt = (): NetworkIndex => new NetworkIndex(network.id, index.toState());
@@ -87,7 +87,7 @@ test('increments give the same steps, backends and names as planning from scratc
       before = after;
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 // Needs root.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { emptyNamespace, planNamespace } from './plan.ts';
 import type { LinkState, NamespaceState, Step } from './plan.ts';
 
@@ -101,8 +101,8 @@ const namespace: fc.Arbitrary<NamespaceState> = fc.record({
   ),
 });
 
-test('a plan taken and made again yields nothing, whatever was there', () => {
-  fc.assert(
+test('a plan taken and made again yields nothing, whatever was there', async () => {
+  await fc.assert(
     fc.property(namespace, namespace, (desired, start) => {
       let state = start;
       // A rebuilt link drops what hung on it, so the second plan may still have something to do.

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { Duplex, PassThrough, Readable } from 'node:stream';
+import { type Duplex, PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Engine } from '../engine.ts';
 import type { Link } from './link.ts';
@@ -12,7 +13,7 @@ import { openMultiplexed, serveMultiplexed } from './multiplex.ts';
 async function linkTo(t: TestContext, dial: () => Promise<Duplex>): Promise<Link & { agent: typeof dial }> {
   const [up, down] = [new PassThrough(), new PassThrough()];
   const host = { hasManager: true, agent: dial, manager: dial, sendFile: async () => '', isClosed: () => false };
-  void serveMultiplexed(Duplex.from({ readable: up, writable: down }), { ...host, close: () => undefined });
+  void serveMultiplexed(duplexOf({ readable: up, writable: down }), { ...host, close: () => undefined });
   const link = await openMultiplexed(down, up);
   assert.ok(link !== undefined && typeof link.agent === 'function');
   t.after(() => link.close());

@@ -2,8 +2,9 @@ import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Duplex, PassThrough, Transform, type Readable, type Writable } from 'node:stream';
+import { type Duplex, PassThrough, Transform, type Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import { joinStreams } from '../../../proto/base/streams/join-streams.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
 import { readNamed } from '../../base/read-file.ts';
@@ -69,7 +70,7 @@ function withPrefaceSent(manager: Duplex): Duplex {
   });
   manager.write(preface);
   rest.pipe(manager);
-  return Duplex.from({ readable: manager, writable: rest });
+  return duplexOf({ readable: manager, writable: rest });
 }
 
 /**
@@ -82,7 +83,7 @@ export async function openMultiplexed(
   onOpening?: (link: OpeningLink) => void,
 ): Promise<Link | undefined> {
   const afterGreeting = new PassThrough();
-  const transport = Duplex.from({ readable: afterGreeting, writable: output });
+  const transport = duplexOf({ readable: afterGreeting, writable: output });
   const session = http2().connect('http://tallship', { ...sessionOptions, createConnection: () => transport });
   // Ignore session errors, because each open stream reports the failure to its own caller.
   session.on('error', () => undefined);

@@ -1,4 +1,5 @@
-import { Duplex, PassThrough } from 'node:stream';
+import { PassThrough } from 'node:stream';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import type { Io } from '../../base/io.ts';
 import { settingsOf } from '../settings.ts';
 import type { Link } from './link.ts';
@@ -9,7 +10,7 @@ import { openSocketLink } from './socket-link.ts';
 export function serveStdio(io: Io, link: Link): Promise<void> {
   const writable = new PassThrough({ signal: io.signal });
   writable.pipe(io.stdout);
-  return serveMultiplexed(Duplex.from({ readable: io.stdin, writable }), link);
+  return serveMultiplexed(duplexOf({ readable: io.stdin, writable }), link);
 }
 
 /**

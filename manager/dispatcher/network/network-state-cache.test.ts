@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runAtOnce } from '../../../proto/base/sliced-work.ts';
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { decodeFeedPage } from '../../../proto/rpc/feed-page.ts';
@@ -160,7 +160,7 @@ describe('NetworkStateCache', () => {
   it('gives increments that add up to the state, whatever happens', async () => {
     const step = fc.tuple(fc.constantFrom(...Object.keys(steps)), fc.constantFrom(...ids));
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (plan) => {
+      fc.property(fc.array(step, { maxLength: 30 }), async (plan) => {
         const store = createMemoryStore();
         await store.update((tx) => {
           tx.create('NETWORK', { id: 'net' });

@@ -34,8 +34,8 @@ const changes: fc.Arbitrary<ConfChange> = fc.oneof(
 );
 
 describe('encoded membership changes', () => {
-  it('come back as they were', () => {
-    fc.assert(
+  it('come back as they were', async () => {
+    await fc.assert(
       fc.property(changes, (change) => {
         const decoded = decodeConfChange(encodeConfChange(change));
         assert.deepEqual(decoded && { ...decoded, context: Uint8Array.from(decoded.context) }, change);
@@ -47,8 +47,8 @@ describe('encoded membership changes', () => {
     assert.equal(encodeConfChange(leaveJoint).data.length, 0);
   });
 
-  it('are refused, not thrown at, when damaged', () => {
-    fc.assert(
+  it('are refused, not thrown at, when damaged', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.constantFrom('confChange', 'confChangeV1'), (data, type) => {
         const decoded = decodeConfChange({ type, data });
         assert.ok(decoded === undefined || decoded.steps.every(({ node }) => Number.isSafeInteger(node)));

@@ -195,8 +195,8 @@ describe('any sequence of messages', () => {
     ['follower', startNode],
     ['leader', startLeader],
   ] as const) {
-    it(`leaves a ${role} working, with its committed entries as they were`, () => {
-      fc.assert(
+    it(`leaves a ${role} working, with its committed entries as they were`, async () => {
+      await fc.assert(
         fc.property(fc.array(messages, { maxLength: 30 }), (list) => {
           const { node, storage, work } = begin();
           for (const fields of list) {

@@ -3,12 +3,12 @@ import { it } from 'node:test';
 import { fc } from '../../../proto/testing/fast-check.ts';
 import { Inflights } from './inflights.ts';
 
-it('Inflights behaves like a plain queue, however it grows and wraps around', () => {
+it('Inflights behaves like a plain queue, however it grows and wraps around', async () => {
   const action = fc.oneof(
     fc.record({ add: fc.nat(50) }),
     fc.record({ freeShare: fc.double({ min: 0, max: 1, noNaN: true }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 20 }),
       fc.nat(300),

@@ -33,8 +33,8 @@ const logs = fc.tuple(ascendingTerms, fc.nat(30), fc.nat(30)).map(([terms, first
 });
 
 describe('RaftLog', () => {
-  it('knows the term of every entry that was not compacted, and of the last that was', () => {
-    fc.assert(
+  it('knows the term of every entry that was not compacted, and of the last that was', async () => {
+    await fc.assert(
       fc.property(logs, ({ terms, compacted, log }) => {
         assert.equal(log.firstIndex, compacted + 1);
         assert.equal(log.lastIndex, terms.length);
@@ -46,8 +46,8 @@ describe('RaftLog', () => {
     );
   });
 
-  it('slices across disk and memory as if they were one, within the byte limit but never empty', () => {
-    fc.assert(
+  it('slices across disk and memory as if they were one, within the byte limit but never empty', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat(30), fc.nat(30), fc.nat(100), ({ terms, compacted, log }, from, length, bytesMax) => {
         const low = compacted + 1 + (from % terms.length);
         const high = Math.min(low + length, terms.length + 1);
@@ -64,8 +64,8 @@ describe('RaftLog', () => {
     );
   });
 
-  it('finds the last place with a term that is not too high, like a walk backwards', () => {
-    fc.assert(
+  it('finds the last place with a term that is not too high, like a walk backwards', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat(35), fc.nat(70), ({ log }, start, term) => {
         let index = Math.min(start, log.lastIndex);
         while (index > 0 && (log.term(index) ?? 0) > term) index -= 1;

@@ -31,8 +31,8 @@ const change: fc.Arbitrary<ConfChange> = fc.record({
 });
 
 describe('changeMembership', () => {
-  it('never leads to a membership whose quorums could decide without one of the last', () => {
-    fc.assert(
+  it('never leads to a membership whose quorums could decide without one of the last', async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
         let now: ConfState = { ...emptyConfState, voters: [1] };
         for (const next of changes) {

@@ -6,8 +6,8 @@ import { jointIndex, jointVote, majorityIndex, majorityVote } from './quorum.ts'
 const self = (value: number): number => value;
 
 describe('majorityIndex', () => {
-  it('is the value in the middle of the sorted ones, or just below the middle', () => {
-    fc.assert(
+  it('is the value in the middle of the sorted ones, or just below the middle', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 1, maxLength: 9 }), (indexes) => {
         const descending = indexes.toSorted((left, right) => right - left);
         assert.equal(majorityIndex(indexes, self), descending[Math.floor(indexes.length / 2)]);
@@ -24,8 +24,8 @@ describe('majorityIndex', () => {
 const votes = fc.array(fc.constantFrom(true, false, undefined), { maxLength: 7 });
 
 describe('majorityVote', () => {
-  it('is decided exactly when no missing vote can change the result', () => {
-    fc.assert(
+  it('is decided exactly when no missing vote can change the result', async () => {
+    await fc.assert(
       fc.property(votes, (cast) => {
         const outcome = (missing: boolean): boolean => {
           const granted = cast.filter((vote) => vote ?? missing).length;
@@ -40,8 +40,8 @@ describe('majorityVote', () => {
     );
   });
 
-  it('needs both halves of a joint configuration', () => {
-    fc.assert(
+  it('needs both halves of a joint configuration', async () => {
+    await fc.assert(
       fc.property(votes, votes, (incoming, outgoing) => {
         const results = [incoming, outgoing].map((half) => majorityVote(half, (vote) => vote));
         const joint = jointVote(incoming, outgoing, (vote) => vote);

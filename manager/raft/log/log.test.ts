@@ -119,10 +119,10 @@ describe('the Raft log on disk', () => {
   });
 
   it('holds everything that was synced after a crash that tears the last write', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(step, { maxLength: 8 }),
       step,
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
       async (steps, last, coins) => {
         const directory = await newDirectory();
         const safe = await writeAll(directory, steps);
@@ -134,7 +134,7 @@ describe('the Raft log on disk', () => {
         const { model, record } = play(safe, last, safe.commit + 1);
         await file.write([record]);
         await file.close();
-        await mixSectors(before, directory, () => coins.next().value);
+        await mixSectors(before, directory, () => coins.next().value === true);
         const found = modelOf((await openLog(optionsOf(directory))).contents);
         assert.deepEqual(found, found.commit === model.commit ? model : safe);
         // And it goes on from there, also the next time.

@@ -40,10 +40,10 @@ describe('addresses', () => {
     assert.ok(!overlaps(cidr('0.0.0.0/0'), cidr('::/0')));
   });
 
-  it('survive a round trip', () => {
+  it('survive a round trip', async () => {
     const family = fc.constantFrom(4 as const, 6 as const);
     const value = fc.bigInt({ min: 0n, max: 2n ** 128n - 1n });
-    fc.assert(
+    await fc.assert(
       fc.property(family, value, fc.nat(32), (kind, bits, prefix) => {
         const address = { family: kind, value: kind === 4 ? bits >> 96n : bits };
         assert.deepEqual(parseAddress(formatAddress(address)), address);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import { PortIndex } from './port-index.ts';
 import { compactPorts, expandPorts, isSameMapping, mergePorts, sliceOf } from './port-range.ts';
@@ -28,8 +28,8 @@ const ranges = fc.array(
   { maxLength: 6 },
 );
 
-test('merging keeps every port in its place, and gives equal lists for equal ports', () => {
-  fc.assert(
+test('merging keeps every port in its place, and gives equal lists for equal ports', async () => {
+  await fc.assert(
     fc.property(ranges, (list) => {
       const singles = expandPorts(list);
       assert.deepEqual(expandPorts(mergePorts(list)), singles);
@@ -49,8 +49,8 @@ test('dynamic and invalid ports never join a range', () => {
     assert.deepEqual(mergePorts(pair), pair);
 });
 
-test('the index divides ranges as a comparison of single ports does', () => {
-  fc.assert(
+test('the index divides ranges as a comparison of single ports does', async () => {
+  await fc.assert(
     fc.property(
       ranges,
       ranges,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
@@ -57,11 +57,11 @@ function fill(type: protobuf.Type, message: Message): Message {
   return message;
 }
 
-it('every message type is encoded and decoded as protobufjs does it, down to the order of keys', () => {
+it('every message type is encoded and decoded as protobufjs does it, down to the order of keys', async () => {
   const decoders = [true, false].map((isFrozen) => new Decoders({ isFrozen }));
   for (const type of parseProtos(protoDirectory).filter((one) => one instanceof protobuf.Type)) {
     const loaded = loadDefinition(type.name) as protobuf.Type;
-    for (const message of fc.sample(messageOf(type), { numRuns: 8, seed: 1 })) {
+    for (const message of await fc.sample(messageOf(type), { numRuns: 8, seed: 1 })) {
       const theirs = type.encode(type.fromObject(message)).finish();
       const ours = encoderOf(loaded)(message, new Writer()).finish();
       const expected = reference(type, theirs);
@@ -76,7 +76,7 @@ it('every message type is encoded and decoded as protobufjs does it, down to the
   }
 });
 
-it("proto-loader's codec and the compiled one read each other's bytes as the same message", () => {
+it("proto-loader's codec and the compiled one read each other's bytes as the same message", async () => {
   const decoders = new Decoders({ isFrozen: false });
   const methods = parseProtos(protoDirectory).flatMap((one) =>
     one instanceof protobuf.Service ? one.methodsArray : [],
@@ -88,7 +88,7 @@ it("proto-loader's codec and the compiled one read each other's bytes as the sam
   )) {
     const loaded = loadDefinition(type.name) as protobuf.Type;
     const { serialize, deserialize } = loaderCodecOf(type.name);
-    for (const message of [{}, ...fc.sample(messageOf(type), { numRuns: 4, seed: 1 })]) {
+    for (const message of [{}, ...(await fc.sample(messageOf(type), { numRuns: 4, seed: 1 }))]) {
       const bytes = serialize(message);
       const expected = decoders.of(loaded)(protobuf.Reader.create(bytes), bytes.length);
       for (const decoded of [bytes, encoderOf(loaded)(message, new Writer()).finish()].map(deserialize)) {
@@ -109,11 +109,11 @@ it('nested lengths are right around every varint and buffer boundary', () => {
   }
 });
 
-it('large byte strings, which are not copied while encoding, come out right at any depth', () => {
+it('large byte strings, which are not copied while encoding, come out right at any depth', async () => {
   const page = fc.constantFrom(0, 1, 127, 1023, 1024, 16_383, 20_000).map((length) => Buffer.alloc(length, length));
   const feeds = fc.array(fc.record({ feed: fc.string(), pages: fc.array(page, { maxLength: 3 }) }), { maxLength: 4 });
   const type = parseProtos(protoDirectory).find(({ name }) => name === 'ManagerMessage') as protobuf.Type;
-  for (const sent of fc.sample(feeds, { numRuns: 100, seed: 1 })) {
+  for (const sent of await fc.sample(feeds, { numRuns: 100, seed: 1 })) {
     const message = { assignments: { feeds: sent, sequence: 1 }, managers: ['m'] };
     const expected = type.encode(type.fromObject(message)).finish();
     assert.deepEqual(reference(type, encode('ManagerMessage', message)), reference(type, expected));

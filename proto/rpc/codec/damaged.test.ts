@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkDamaged, chunksOf, collect, damage, edits } from '../../testing/damage.ts';
 import { encodeFrame, FrameReader } from '../direct/direct-frames.ts';
 import { encode } from '../protocol.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { expandPorts, mergePorts, sliceOf } from '../../model/network/port-range.ts';
 import { decode, decodeFrozen, encode, encodeWithRanges, serviceDefinition, withDefaults } from '../protocol.ts';
@@ -20,7 +20,7 @@ test('a program of an earlier release reads single ports, and the range survives
     assert.deepEqual(read('ServiceSpec', released.serialize(seen)).ports, [range]);
 });
 
-test('a range has the bytes of its single ports, and reads back, also where a number needs another byte', () => {
+test('a range has the bytes of its single ports, and reads back, also where a number needs another byte', async () => {
   const number = fc
     .tuple(fc.constantFrom(1, 120, 250, 16_376, 32_760, 65_528), fc.nat(8))
     .map(([first, offset]) => first + offset);
@@ -34,7 +34,7 @@ test('a range has the bytes of its single ports, and reads back, also where a nu
     .tuple(fc.record({ ...kind, publishedPort: number, targetPort: number }), fc.integer({ min: 1, max: 20 }))
     .map(([first, count]) => sliceOf(first, 0, count));
   const released = loaderCodecOf('ServiceSpec');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyRange, { maxLength: 4 }), (ports) => {
       const single = [...expandPorts(ports)];
       const bytes = encode('ServiceSpec', { ports, replicas: 2 });

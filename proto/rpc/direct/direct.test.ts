@@ -14,8 +14,9 @@ describe('frames of a direct call', () => {
     .tuple(fc.constantFrom('method', 'message', 'end', 'failure'), fc.uint8Array({ maxLength: 40 }))
     .map(([kind, bytes]): Frame => ({ kind, bytes: Buffer.from(bytes) }));
 
-  it('are the same however the connection cuts them', () => {
-    const property = fc.property(fc.array(frame), fc.infiniteStream(fc.integer({ min: 1, max: 30 })), (sent, cuts) => {
+  it('are the same however the connection cuts them', async () => {
+    const lengths = fc.iterator(fc.integer({ min: 1, max: 30 }), { minLength: Infinity });
+    const property = fc.property(fc.array(frame), lengths, (sent, cuts) => {
       const reader = new FrameReader(40);
       const found: Frame[] = [];
       let rest = Buffer.concat(sent.map(({ kind, bytes }) => encodeFrame(kind, bytes)));
@@ -26,7 +27,7 @@ describe('frames of a direct call', () => {
       }
       assert.deepEqual(found, sent);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('are refused when they are too large or none at all', () => {

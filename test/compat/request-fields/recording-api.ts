@@ -1,5 +1,6 @@
-import { Duplex, Readable, Stream, Writable } from 'node:stream';
+import { type Duplex, Readable, Stream, Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { duplexOf } from '../../../proto/base/streams/duplex.ts';
 import type { BuildRequest } from '../../../agent/build/types.ts';
 import type { ApiContext } from '../../../agent/engine-api/context.ts';
 import { Exchange, type Responder } from '../../../agent/engine-api/http/exchange.ts';
@@ -233,7 +234,7 @@ const router = new Router([
 ]);
 
 const connection = (): Duplex =>
-  Duplex.from({ readable: Readable.from([Buffer.from('x')]), writable: recorder('response') });
+  duplexOf({ readable: Readable.from([Buffer.from('x')]), writable: recorder('response') });
 const responder: Responder = {
   begin() {
     isStreaming = true;

@@ -131,7 +131,7 @@ test("apt: installs GNU's coreutils on a host that has only Rust's", needs(), as
 
 test('dnf: installs tar before the upload is unpacked, and reads none of the upload', needs(), async (t) => {
   const host = await openHost(t);
-  await host.shell(String.raw`cd /srv; mkdir -p tallship/bin; cp /bin/true tallship/bin/node
+  await host.shell(String.raw`cd /srv; mkdir tallship
     echo mkdir /usr/lib/tallship >tallship/install; tar -czf upload tallship; mv /usr/bin/tar .
     printf '#!/bin/sh\ncat >/dev/null; mv /srv/$3 /usr/bin\n' >/usr/local/bin/dnf; chmod +x /usr/local/bin/dnf`);
   await host.shell(`exec </srv/upload; ${installScript('digest')}`);

@@ -1,5 +1,6 @@
 import { connect as connectReally } from 'node:net';
-import { Duplex, PassThrough } from 'node:stream';
+import { type Duplex, PassThrough } from 'node:stream';
+import { duplexOf } from '../../../../proto/base/streams/duplex.ts';
 import { currentProcess } from '../process.ts';
 
 /** Connects to a Unix socket of the caller's machine. */
@@ -9,6 +10,6 @@ export function connect(path: string): Duplex {
   const accept = machine.sockets.get(path);
   if (accept === undefined) return new PassThrough().destroy(new Error(`connect ENOENT ${path}`));
   const [up, down] = [new PassThrough(), new PassThrough()];
-  accept(Duplex.from({ readable: up, writable: down }));
-  return Duplex.from({ readable: down, writable: up });
+  accept(duplexOf({ readable: up, writable: down }));
+  return duplexOf({ readable: down, writable: up });
 }
