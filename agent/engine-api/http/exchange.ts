@@ -193,13 +193,19 @@ export class Exchange {
   }
 }
 
-/**
- * Yields the input that a client writes after its request without asking for an upgrade, as dockerode does. The socket is detached from
- * Node's HTTP parser, which would read the input as the next request.
- */
+/** Takes a request's socket away from Node's HTTP parser, which would read a container's input as HTTP. */
+export function detachParser({ socket }: IncomingMessage): Duplex {
+  // After `removeAllListeners`, the socket would resume as if it still had a `data` listener, and drop the input.
+  for (const event of ['data', 'end'])
+    for (const listener of socket.listeners(event)) socket.off(event, listener as () => void);
+  // The parser reads directly from the socket's handle, until the socket gets a listener.
+  const ignore = (): void => undefined;
+  return socket.on('readable', ignore).off('readable', ignore);
+}
+
+/** Yields the input that a client writes after its request without asking for an upgrade, as dockerode does. */
 async function* inputBehind(request: IncomingMessage): AsyncGenerator<Buffer> {
-  const { socket } = request;
-  for (const event of ['data', 'end']) socket.removeAllListeners(event);
+  const socket = detachParser(request);
   try {
     yield* socket.iterator({ destroyOnReturn: false });
   } catch {

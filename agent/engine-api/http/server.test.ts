@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { AppError, reasonHeader } from '../../../proto/rpc/error.ts';
 import type { Exchange } from './exchange.ts';
 import { Router } from './router.ts';
@@ -39,5 +41,37 @@ for (const when of ['before', 'after']) {
     client.destroy();
     await once(response, 'close');
     assert.equal(exchange.signal.aborted, true);
+  });
+}
+
+const upgrades = {
+  'no body': { header: 'Content-Length: 0', early: '', late: '', body: '' },
+  'a body behind its headers': { header: 'Content-Length: 2', early: '{}', late: '', body: '{}' },
+  'a body that arrives later': { header: 'Content-Length: 2', early: '{', late: '}', body: '{}' },
+  'a chunked body that never comes': { header: 'Transfer-Encoding: chunked', early: '', late: '', body: '' },
+};
+
+for (const [name, { header, early, late, body }] of Object.entries(upgrades)) {
+  it(`passes on the input after an upgrade with ${name}`, { timeout: 60_000 }, async (t) => {
+    const called = Promise.withResolvers<Exchange>();
+    const router = new Router([{ method: 'POST', pattern: '/start', handler: called.resolve }]);
+    const server = makeServer(router, { warn: () => undefined }, '1.2.3').listen(0, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    client.write(
+      `POST /start HTTP/1.1\r\nHost: engine\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n${header}\r\n\r\n${early}`,
+    );
+    const exchange = await called.promise;
+    client.write(late);
+    assert.equal(await text(exchange.body), body);
+    const stream = exchange.hijack('text/plain');
+    assert.match(String(await once(client, 'data')), /^HTTP\/1.1 101 /);
+    const echoed = text(client);
+    // The input arrives before anything reads it.
+    await new Promise<void>((resolve) => client.end('input\n', resolve));
+    await setTimeout(20);
+    stream.pipe(stream);
+    assert.equal(await echoed, 'input\n');
   });
 }

@@ -10,7 +10,7 @@ import { AppError, errorCodes, reasonHeader, toAppError } from '../../../proto/r
 import { deniedToReadOnly, isReadOnly } from '../../../proto/rpc/rights/read-only.ts';
 import { deniedToScope, scopeHeader } from '../../../proto/rpc/rights/request-scope.ts';
 import { withActor } from '../actor.ts';
-import { Exchange, httpResponder } from './exchange.ts';
+import { detachParser, Exchange, httpResponder } from './exchange.ts';
 import type { Responder } from './exchange.ts';
 import type { TlsIdentity } from './listen.ts';
 import type { Route, Router } from './router.ts';
@@ -164,14 +164,16 @@ function closeSignal(response: ServerResponse): AbortSignal {
   return gone.signal;
 }
 
-/** Builds the call for an upgraded connection, on which Node neither reads the body nor writes the response. */
-function upgradedCall(request: IncomingMessage, socket: Duplex, head: Buffer, common: Headers): Call {
+/** Builds the call for an upgraded connection, on which Node does not write the response. */
+function upgradedCall(request: IncomingMessage, upgraded: Duplex, head: Buffer, common: Headers): Call {
+  upgraded.on('error', () => upgraded.destroy());
+  // dockerode announces a chunked body, never sends one, and then writes the container's input.
+  const isBodyAbsent = !request.complete && request.headers['content-length'] === undefined;
+  const socket = isBodyAbsent ? detachParser(request) : upgraded;
+  const body = isBodyAbsent ? Readable.from([]) : request;
   const gone = new AbortController();
   socket.on('close', () => gone.abort());
-  socket.on('error', () => socket.destroy());
   if (head.length > 0 && !wantsWebSocket(request)) socket.unshift(head);
-  const length = Number(request.headers['content-length'] ?? 0);
-  const body = Readable.from(take(socket, length));
   const responder = socketResponder(request, socket, head, common);
   return { request, headers: request.headers, body, signal: () => gone.signal, responder };
 }
@@ -209,16 +211,3 @@ function socketResponder(request: IncomingMessage, socket: Duplex, head: Buffer,
 }
 
 const webSockets = new WebSocketServer({ noServer: true });
-
-/** Yields the next `bytes` bytes of a stream, and leaves the rest unread. */
-async function* take(stream: Readable, bytes: number): AsyncGenerator<Buffer> {
-  let left = bytes;
-  while (left > 0) {
-    const chunk: Buffer | null = stream.read(Math.min(left, stream.readableLength || left));
-    if (chunk !== null) {
-      left -= chunk.length;
-      yield chunk;
-    } else if (stream.readableEnded || stream.destroyed) return;
-    else await new Promise((resolve) => stream.once('readable', resolve).once('close', resolve));
-  }
-}
