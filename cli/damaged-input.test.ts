@@ -69,7 +69,7 @@ it("a damaged archive gives tar's error", async () => {
 it("damaged frames of a container's output give a clear error", async () => {
   const sample = Buffer.from('\x01\0\0\0\0\0\0\x03out\x01\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\x03err');
   const read = async (bytes: Buffer, size: number): Promise<string[]> => {
-    const open = (): PassThrough => new PassThrough({ highWaterMark: 1 << 20 });
+    const open = (): PassThrough => new PassThrough({ highWaterMark: 1 << 20, encoding: 'utf8' });
     const io = { stdout: open(), stderr: open() };
     await show(Readable.from(chunksOf(bytes, size)), io, true);
     return [String(io.stdout.read()), String(io.stderr.read())];

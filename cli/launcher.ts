@@ -10,7 +10,7 @@ declare const TALLSHIP_PROGRAM: { readonly file: string; readonly digest: string
 
 type Program = (require: NodeJS.Require, meta: Pick<ImportMeta, 'url' | 'dirname'>) => Promise<void>;
 
-// Releases up to 0.5.0 ran on Node 20.16 and 22.3, and the pipelines that were written for them must keep working.
+// The manual asks for Node 26. Refuse only what cannot run the bundle, because pipelines for earlier releases may use Node 20.16 or 22.3.
 if (typeof process.getBuiltinModule !== 'function') {
   console.error(`tsctl: Node.js 26 or later is required; this is ${process.version}`);
   process.exit(1);

@@ -69,7 +69,7 @@ test('a command that opens a second connection stays with its manager', async ()
 });
 
 test('an endpoint that fails again and again is reported once', async (t) => {
-  const stderr = new PassThrough();
+  const stderr = new PassThrough({ encoding: 'utf8' });
   const io = { clock: systemClock, stderr, env: {}, signal: t.signal };
   const remote = new Remote(
     { name: undefined, endpoints: [worker, working].map((url) => parseEndpoint(url)) },

@@ -44,7 +44,8 @@ export interface LookupSubject {
 }
 
 export function withPinFlag(command: Command): Command {
-  return command.option('--no-resolve-image', 'do not query the registry for the image digest and platforms');
+  // State the default, because commander sets none for a command that also has `--resolve-image`.
+  return command.option('--no-resolve-image', 'do not query the registry for the image digest and platforms', true);
 }
 
 export interface ResolvedImage {

@@ -30,7 +30,7 @@ test('a resumed replacement goes on only once the copied backups have every inta
   const complete = new Proxy(backups, { get: (known, name) => Reflect.get(known, name) ?? assert.fail });
   const manager = await FakeManager.start({ backups: complete as Implementation<'Backups'> });
   const { directory } = manager;
-  const stderr = new PassThrough();
+  const stderr = new PassThrough({ encoding: 'utf8' });
   const io = { ...quietIo({ ...manager.env, HOME: directory, PATH: `${directory}:/usr/bin:/bin` }), stderr };
   const context = new Context(io);
   t.after(() => context.close());
