@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - name: Install tsctl
         run: npm install --global --allow-git=all --allow-remote=all "${TALLSHIP_PACKAGE:?}"
       # The plan names the keys that change, and hides values that can be passwords.
@@ -45,7 +45,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - name: Install tsctl
         run: npm install --global --allow-git=all --allow-remote=all "${TALLSHIP_PACKAGE:?}"
       # The password is a secret of the cluster, so it appears in no log.
@@ -72,7 +72,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - name: Install tsctl
         run: npm install --global --allow-git=all --allow-remote=all "${TALLSHIP_PACKAGE:?}"
       - name: Deploy, and roll back on failure
