@@ -84,7 +84,9 @@ for (const node of oldestNodes) {
 
     it('install the client, create a cluster, and deploy, scale and show a project with a database', async () => {
       const installation = await shell(nextCommand('npm pack'), 'checkout');
-      assert.ok(installation.split('\n').length <= 12, installation);
+      const engineWarning = /^npm warn EBADENGINE .*\n/gm;
+      assert.equal(installation.search(engineWarning) >= 0, Number.parseInt(node.version) < 26, installation);
+      assert.ok(installation.replace(engineWarning, '').split('\n').length <= 12, installation);
       assert.equal(await shell('node --version; which tsctl'), `v${node.version}\n${userHome}/global/bin/tsctl\n`);
 
       await shell(nextCommand('tsctl machine init'));
