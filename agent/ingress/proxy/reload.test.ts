@@ -64,6 +64,17 @@ function testReloads(directory: string | undefined): void {
     await assert.rejects(send('http://new.test/'), /ECONNREFUSED/);
   });
 
+  test('still reloads after many questions to a worker that has exited', async () => {
+    await using node = await TestNode.create();
+    const task = await node.startTask('web', 'a');
+    await node.proxy.apply(routing('old.test', task));
+    // The master knows no worker with this PID either.
+    const { pid } = process;
+    for (let count = 0; count < 500; count++) assert.equal((await describeWorker(node.files, pid)).accepts, false);
+    await node.proxy.apply(routing('new.test', task));
+    assert.equal(await reached('http://new.test/'), 'a');
+  });
+
   test('takes turns with an agent that reloads by signal, as 0.4.0 does, and keeps connections', async () => {
     await using node = await TestNode.create();
     const task = await node.startTask('web', 'a');

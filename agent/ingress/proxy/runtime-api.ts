@@ -1,4 +1,4 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ProxyFiles } from './files.ts';
@@ -19,10 +19,12 @@ export interface Workers {
   readonly old: readonly number[];
 }
 
-async function ask(path: string, command: string, timeoutMs = idleTimeoutMs): Promise<string> {
-  const socket = connect(path);
+function ask(path: string, command: string, timeoutMs = idleTimeoutMs): Promise<string> {
+  return readAnswer(connect(path).end(`${command}\n`), timeoutMs);
+}
+
+async function readAnswer(socket: Socket, timeoutMs: number): Promise<string> {
   socket.setTimeout(timeoutMs, () => socket.destroy(new Error('timed out')));
-  socket.end(`${command}\n`);
   return await text(socket).catch((error: Error) => {
     throw new AppError('unavailable', `HAProxy does not answer: ${error.message}`, error);
   });
@@ -32,7 +34,12 @@ async function ask(path: string, command: string, timeoutMs = idleTimeoutMs): Pr
  * Sends a command to a worker through the master socket, which also reaches old workers. The answer has no rows if the worker has exited.
  */
 function askWorker(files: ProxyFiles, pid: number, command: string): Promise<string> {
-  return ask(files.masterSocket, `@!${pid} ${command}`);
+  const socket = connect(files.masterSocket);
+  socket.write(`@!${pid} ${command}\n`);
+  // End the input only once the answer begins. If it ends while HAProxy 3.0 refuses an unknown PID, the master keeps the connection for
+  // good, and it allows only ten.
+  socket.once('readable', () => socket.end());
+  return readAnswer(socket, idleTimeoutMs);
 }
 
 /**
