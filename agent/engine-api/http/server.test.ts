@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { it } from 'node:test';
+import { it, type TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { AppError, reasonHeader } from '../../../proto/rpc/error.ts';
 import type { Exchange } from './exchange.ts';
@@ -44,6 +44,20 @@ for (const when of ['before', 'after']) {
   });
 }
 
+/** Sends the headers of an upgrade request and then `rest`, and resolves once a handler has the request. */
+async function startUpgrade(t: TestContext, header: string, rest: string) {
+  const called = Promise.withResolvers<Exchange>();
+  const router = new Router([{ method: 'POST', pattern: '/start', handler: called.resolve }]);
+  const server = makeServer(router, { warn: () => undefined }, '1.2.3').listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  client.write(
+    `POST /start HTTP/1.1\r\nHost: engine\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n${header}\r\n\r\n${rest}`,
+  );
+  return { client, exchange: await called.promise };
+}
+
 const upgrades = {
   'no body': { header: 'Content-Length: 0', early: '', late: '', body: '' },
   'a body behind its headers': { header: 'Content-Length: 2', early: '{}', late: '', body: '{}' },
@@ -53,16 +67,7 @@ const upgrades = {
 
 for (const [name, { header, early, late, body }] of Object.entries(upgrades)) {
   it(`passes on the input after an upgrade with ${name}`, { timeout: 60_000 }, async (t) => {
-    const called = Promise.withResolvers<Exchange>();
-    const router = new Router([{ method: 'POST', pattern: '/start', handler: called.resolve }]);
-    const server = makeServer(router, { warn: () => undefined }, '1.2.3').listen(0, '127.0.0.1');
-    t.after(() => server.close());
-    await once(server, 'listening');
-    const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
-    client.write(
-      `POST /start HTTP/1.1\r\nHost: engine\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n${header}\r\n\r\n${early}`,
-    );
-    const exchange = await called.promise;
+    const { client, exchange } = await startUpgrade(t, header, early);
     client.write(late);
     assert.equal(await text(exchange.body), body);
     const stream = exchange.hijack('text/plain');
@@ -75,3 +80,17 @@ for (const [name, { header, early, late, body }] of Object.entries(upgrades)) {
     assert.equal(await echoed, 'input\n');
   });
 }
+
+it('fails the body of an upgrade request whose client leaves in the middle', { timeout: 60_000 }, async (t) => {
+  const { client, exchange } = await startUpgrade(t, 'Content-Length: 2', '{');
+  client.destroy();
+  await assert.rejects(text(exchange.body));
+});
+
+it('closes the connection of a refused upgrade, although its input is unread', { timeout: 60_000 }, async (t) => {
+  const { client, exchange } = await startUpgrade(t, 'Content-Length: 0', 'input');
+  const closed = once(exchange.signal, 'abort');
+  exchange.send(404, { message: 'no such container' });
+  assert.match(await text(client), /^HTTP\/1.1 404 /);
+  await closed;
+});

@@ -167,12 +167,17 @@ function closeSignal(response: ServerResponse): AbortSignal {
 /** Builds the call for an upgraded connection, on which Node does not write the response. */
 function upgradedCall(request: IncomingMessage, upgraded: Duplex, head: Buffer, common: Headers): Call {
   upgraded.on('error', () => upgraded.destroy());
-  // dockerode announces a chunked body, never sends one, and then writes the container's input.
+  // With an open input, dockerode announces a chunked body and never sends one. A chunked body therefore counts only if it has arrived with
+  // the headers, and such a client must wait for the response before it writes the input.
   const isBodyAbsent = !request.complete && request.headers['content-length'] === undefined;
   const socket = isBodyAbsent ? detachParser(request) : upgraded;
   const body = isBodyAbsent ? Readable.from([]) : request;
   const gone = new AbortController();
-  socket.on('close', () => gone.abort());
+  socket.on('close', () => {
+    gone.abort();
+    // Node does not abort the body of an upgrade request, so a handler would wait for it forever.
+    if (!request.complete) request.destroy();
+  });
   if (head.length > 0 && !wantsWebSocket(request)) socket.unshift(head);
   const responder = socketResponder(request, socket, head, common);
   return { request, headers: request.headers, body, signal: () => gone.signal, responder };
@@ -199,8 +204,14 @@ function socketResponder(request: IncomingMessage, socket: Duplex, head: Buffer,
     });
   };
   return {
-    begin: (status, headers) =>
-      begin(`${status} ${STATUS_CODES[status] ?? ''}`, { ...common, ...headers, Connection: 'close' }),
+    begin(status, headers) {
+      // Discard what is left of the request, because a socket closes only once the client's end has been read.
+      socket.once('finish', () => {
+        request.resume();
+        socket.resume();
+      });
+      return begin(`${status} ${STATUS_CODES[status] ?? ''}`, { ...common, ...headers, Connection: 'close' });
+    },
     hijack(contentType) {
       const upgrade = { Connection: 'Upgrade', Upgrade: request.headers.upgrade ?? 'tcp' };
       return begin('101 UPGRADED', { 'Content-Type': contentType, ...upgrade, ...common });

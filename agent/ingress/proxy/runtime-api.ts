@@ -36,8 +36,8 @@ async function readAnswer(socket: Socket, timeoutMs: number): Promise<string> {
 function askWorker(files: ProxyFiles, pid: number, command: string): Promise<string> {
   const socket = connect(files.masterSocket);
   socket.write(`@!${pid} ${command}\n`);
-  // End the input only once the answer begins. If it ends while HAProxy 3.0 refuses an unknown PID, the master keeps the connection for
-  // good, and it allows only ten.
+  // End the input only once the answer begins. If it ends while HAProxy 3.0 or later refuses an unknown PID, the master keeps the
+  // connection for good, and it allows only ten.
   socket.once('readable', () => socket.end());
   return readAnswer(socket, idleTimeoutMs);
 }
