@@ -1,5 +1,5 @@
 import { currentProcess } from './process.ts';
-import { watchCrypto } from './real-work.ts';
+import { watchUnlistedJobs } from './real-work.ts';
 import type { ScheduledEvent } from './world.ts';
 
 /** When all simulated worlds begin. It is not a full minute, so that no schedule is due at the start. */
@@ -80,7 +80,7 @@ export function installGlobals(): void {
     elapsed: performance.now.bind(performance),
     timeout: AbortSignal.timeout.bind(AbortSignal),
   };
-  watchCrypto();
+  watchUnlistedJobs();
   const clearing =
     (clear: (timer: never) => void) =>
     (timer: unknown): void => {

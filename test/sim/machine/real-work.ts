@@ -1,20 +1,29 @@
 /** Work that the real system does for simulated code. Its duration differs from run to run, so no virtual time may pass meanwhile. */
 
-let cryptoJobs = 0;
+import { syncBuiltinESMExports } from 'node:module';
+
+let unlistedJobs = 0;
 
 export function isRealWorkPending(): boolean {
-  return cryptoJobs > 0 || process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq|ProcessWrap)/.test(type));
+  return (
+    unlistedJobs > 0 || process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq|ProcessWrap)/.test(type))
+  );
 }
 
-/** Counts the jobs of Web Crypto, which Node.js does not list among its active resources. */
-export function watchCrypto(): void {
-  const { subtle } = globalThis.crypto;
-  for (const name of ['digest', 'exportKey', 'generateKey', 'importKey', 'sign', 'verify'] as const) {
-    const real = subtle[name].bind(subtle) as (...args: unknown[]) => Promise<unknown>;
+/** Counts the jobs that Node.js does not list among its active resources: those of Web Crypto, and reads and writes of whole files. */
+export function watchUnlistedJobs(): void {
+  count(globalThis.crypto.subtle, ['digest', 'exportKey', 'generateKey', 'importKey', 'sign', 'verify']);
+  count(process.getBuiltinModule('node:fs/promises'), ['readFile', 'writeFile', 'appendFile']);
+  syncBuiltinESMExports();
+}
+
+function count<Owner extends object>(owner: Owner, names: readonly (keyof Owner)[]): void {
+  for (const name of names) {
+    const real = owner[name] as (...args: unknown[]) => Promise<unknown>;
     const counted = (...args: unknown[]): Promise<unknown> => {
-      cryptoJobs += 1;
-      return real(...args).finally(() => (cryptoJobs -= 1));
+      unlistedJobs += 1;
+      return real.apply(owner, args).finally(() => (unlistedJobs -= 1));
     };
-    Object.assign(subtle, { [name]: counted });
+    Object.assign(owner, { [name]: counted });
   }
 }
