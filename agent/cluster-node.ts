@@ -65,6 +65,7 @@ export class ClusterNode {
   readonly #member: Member;
   readonly #workerNode: WorkerNode;
   readonly #session: Session;
+  readonly #transferPort: TransferPort;
   readonly #bus: Bus;
   readonly #ingress: IngressLink;
   readonly #floating: FloatingLink;
@@ -85,12 +86,14 @@ export class ClusterNode {
     this.#bus = openBus({ ...options, name: `agent ${nodeId}`, credentials, spreadMs });
     const proxyStatus = () => this.#ingress.status();
     this.#floating = new FloatingLink({ ...options, nodeId, managers, credentials, seen, proxyStatus });
+    this.#transferPort = new TransferPort({ ...options, credentials });
     this.#workerNode = new WorkerNode({
       ...options,
       managers,
       credentials,
       seen,
-      transferPort: new TransferPort({ ...options, credentials }),
+      transferPort: this.#transferPort,
+      renewalPort: this.#transferPort,
       node: {
         nodeId,
         get hostname() {
@@ -266,6 +269,7 @@ export class ClusterNode {
     if (how === 'leave') await this.#options.attachments.disconnectAll();
     await this.#ingress[how]();
     await this.#workerNode[how]();
+    this.#transferPort.stopRenewals();
     await this.#diskMonitor.stop();
     await this.#telemetry[how]();
     await this.#bus.close();

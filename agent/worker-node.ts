@@ -8,6 +8,7 @@ import { checkpointProtocol } from '../proto/model/data/checkpoint-steps.ts';
 import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { probeTunnelAddress } from '../proto/model/cluster/host-probe.ts';
+import { revokeProtocol } from '../proto/model/cluster/standby-renewal.ts';
 import { withSeen, type Seen } from '../proto/model/cluster/with-seen.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
 import type { Task } from '../proto/model/index.ts';
@@ -38,6 +39,8 @@ import {
   MoveSteps,
   NetworkSync,
   NodeStorage,
+  Promises,
+  replicaNames,
   ReplicaSteps,
   Worker,
 } from './worker/index.ts';
@@ -46,6 +49,7 @@ import type {
   ConditionMonitorOptions,
   MoveStepsOptions,
   NodeStorageOptions,
+  RenewalPort,
   ReplicaStepsOptions,
   WorkerOptions,
 } from './worker/index.ts';
@@ -66,6 +70,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
     /** The path of the agent's own API socket, to which incoming tunnels are connected. */
     readonly socket: string;
     readonly seen?: Seen;
+    readonly renewalPort: RenewalPort;
     readonly content: Pick<Content, 'read'> & { readonly files: { readonly unchanged: Unchanged } };
     readonly network: ClusterNetwork & Pick<WorkerOptions, 'serve'>;
   };
@@ -86,6 +91,7 @@ export class WorkerNode {
   #unsubscribe = (): void => undefined;
   readonly #networks: NetworkSync;
   readonly #replicas: ReplicaSteps;
+  readonly #promises: Promises;
   readonly #managers: ManagerClients<'Dispatcher'>;
   #client: DispatcherClient | undefined;
   #handOver: Promise<void> | undefined;
@@ -123,9 +129,12 @@ export class WorkerNode {
     const moves = new MoveSteps({ ...options, storage: this.storage });
     this.steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
     this.#replicas = new ReplicaSteps({ ...options, storage: this.storage });
-    this.steps.handle(replicationProtocol, (step, streams) =>
-      this.monitor.checkOnFailure(this.#replicas.run(step, streams)),
-    );
+    this.steps.handle(replicationProtocol, (step, streams) => {
+      if (step.type !== 'inspect') this.#serveRenewals();
+      return this.monitor.checkOnFailure(this.#replicas.run(step, streams));
+    });
+    this.#promises = new Promises(options.clock);
+    this.steps.handle(revokeProtocol, ({ ownerId }, { signal }) => this.#promises.revoke(ownerId, signal));
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
@@ -153,6 +162,7 @@ export class WorkerNode {
   }
 
   async start(): Promise<void> {
+    if (replicaNames(this.#options).length > 0) this.#serveRenewals();
     await this.worker.start();
     this.#distrust(this.worker.tasks());
     this.storage.start();
@@ -214,6 +224,11 @@ export class WorkerNode {
     const report = (): void => this.session.report(task.id, task.status, task.desiredState);
     if (hasFailed(task)) void this.monitor.check().then(report);
     else report();
+  }
+
+  /** Only a node with a replicated volume can be a standby, so no other listens for renewals. */
+  #serveRenewals(): void {
+    this.#options.renewalPort.serveRenewals((ownerId) => this.#promises.renew(ownerId));
   }
 
   #leader(): DispatcherClient | undefined {

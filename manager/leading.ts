@@ -5,6 +5,7 @@ import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { dnsHookProtocol } from '../proto/model/routes/provider-hooks.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
+import { revokeProtocol } from '../proto/model/cluster/standby-renewal.ts';
 import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
 import { restoreProtocol } from '../proto/model/backups/restore.ts';
 import type { Steps } from '../proto/model/data/steps.ts';
@@ -57,7 +58,7 @@ import {
   startReplicator,
   trackVolumes,
   type LatestReports,
-  volumeLeaseMsOf,
+  volumeLeaseOf,
 } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
@@ -122,7 +123,7 @@ export function startLeading({
     followsOutage,
     shutdowns,
     standbyNeeds,
-    volumeLeaseMsOf,
+    volumeLeaseOf,
     markRolledBack,
   });
   const allocator: Allocator = startAllocator({
@@ -135,7 +136,11 @@ export function startLeading({
     findNode: (nodeId) => store.view().get('NODE', nodeId),
   });
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
-  const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
+  const replication = {
+    steps: relay.steps(replicationProtocol),
+    prefetchSteps: relay.steps(prefetchProtocol),
+    revokeSteps: relay.steps(revokeProtocol),
+  };
   const restoring = { ...common('restores'), steps: relay.steps(restoreProtocol), writer: stackWriter(raft) };
   const statsSource = stats && {
     subscribe: stats.subscribe.bind(stats),
@@ -178,7 +183,11 @@ export function startLeading({
       restores,
       submit: (request, actor) => submitDeployment(store, raft, request, actor),
     }),
-    startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
+    startReplicator({
+      ...common('replicator'),
+      ...replication,
+      tryPlacement,
+    }),
     startMover({ ...common('mover'), steps: moveSteps ?? relay.steps(moveProtocol), replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,

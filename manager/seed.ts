@@ -47,6 +47,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
         copyIntervalMs: copyIntervalMsDefault,
         releaseWatchMs: releaseWatchMsDefault,
         networkLayout: networkLayoutDefault,
+        standbyRenewal: true,
         ...(init.spec as ClusterSpecInput),
       },
       rootKey: init.rootKey,

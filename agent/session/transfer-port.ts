@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { BypassGrant } from '../../proto/gen/tallship/v1/BypassGrant.ts';
+import type { LeaseStandby } from '../../proto/gen/tallship/v1/LeaseStandby.ts';
 import { transferPort } from '../../proto/model/data/transfer-port.ts';
 import { secureContextOf, type Credentials } from '../../proto/rpc/tls/identity.ts';
 import {
@@ -14,6 +16,7 @@ import {
 } from '../../proto/rpc/tunnel/tunnel-bypass-socket.ts';
 import type { Side } from '../../proto/rpc/tunnel/tunnel-bypass-socket.ts';
 import { withBypass, type BypassHost } from '../../proto/rpc/tunnel/tunnel-bypass.ts';
+import { answerRenewal, renewalProtocol, requestRenewal } from './renewal-socket.ts';
 import type { DispatcherClient } from './session.ts';
 
 export interface TransferPortOptions {
@@ -39,7 +42,10 @@ const strangersMax = 64;
  */
 const noteworthyBytes = 64 << 20;
 
-/** This node's listener for direct transfers between nodes. It listens only while a transfer is waiting for a connection. */
+/**
+ * This node's listener for direct connections from other nodes. It listens only while a transfer is waiting for a connection, or while the
+ * node renews leases as a standby.
+ */
 export class TransferPort implements BypassHost {
   readonly clock: Clock;
   readonly port: number;
@@ -50,6 +56,8 @@ export class TransferPort implements BypassHost {
   readonly #strangers = new Map<string, Socket>();
   readonly #avoidedUntilMs = new Map<string, number>();
   #server: Server | undefined;
+  #renews: ((ownerId: string) => boolean) | undefined;
+  #lastError = '';
 
   constructor(options: TransferPortOptions) {
     this.#options = options;
@@ -99,29 +107,60 @@ export class TransferPort implements BypassHost {
     signal.addEventListener('abort', () => this.#forget(key), { once: true });
   }
 
+  serveRenewals(renews: (ownerId: string) => boolean): void {
+    this.#renews = renews;
+    this.#server ??= this.#open();
+  }
+
+  stopRenewals(): void {
+    this.#renews = undefined;
+    this.#closeIfUnused();
+  }
+
+  requestRenewal(standby: LeaseStandby, signal: AbortSignal): Promise<void> {
+    return requestRenewal(standby, { port: this.port, credentials: this.credentials(), signal });
+  }
+
   #forget(key: string): void {
     this.#expected.delete(key);
-    if (this.#expected.size > 0) return;
+    this.#closeIfUnused();
+  }
+
+  #closeIfUnused(): void {
+    if (this.#expected.size > 0 || this.#renews !== undefined) return;
     this.#server?.close();
     this.#server = undefined;
     for (const socket of this.#strangers.values()) socket.destroy();
   }
 
   #open(): Server {
+    let credentials = this.credentials();
     const server = createServer({
-      ...secureContextOf(this.credentials()),
+      ...secureContextOf(credentials),
+      ALPNProtocols: [renewalProtocol],
       // Accept connections without a certificate, because API clients have none. `#admit` requires one if the peer is a node.
       requestCert: true,
       rejectUnauthorized: false,
       highWaterMark: socketBufferBytes,
     });
+    // A standby's server outlasts the node's certificate. This listener runs before the one that starts the handshake.
+    server.prependListener('connection', () => {
+      if (isDeepStrictEqual(credentials, this.credentials())) return;
+      credentials = this.credentials();
+      server.setSecureContext(secureContextOf(credentials));
+    });
     server.on('connection', (socket: Socket) => this.#watch(socket));
     server.on('secureConnection', (socket) => {
       socket.on('error', () => undefined);
-      this.#admit(socket).catch(() => socket.destroy());
+      if (socket.alpnProtocol === renewalProtocol) answerRenewal(socket, this.#renews ?? (() => false));
+      else this.#admit(socket).catch(() => socket.destroy());
     });
-    // Only log a failure to listen, because the transfer can still use the peer's port or the tunnel.
-    server.on('error', (err) => this.#options.log.warn({ err }, 'cannot listen for direct transfers'));
+    // Only log a failure to listen, because a transfer can still use the peer's port or the tunnel. The next use tries again.
+    server.on('error', (err) => {
+      if (this.#server === server && !server.listening) this.#server = undefined;
+      if (err.message !== this.#lastError) this.#options.log.warn({ err }, 'cannot listen for direct connections');
+      this.#lastError = err.message;
+    });
     return server.listen(this.#options.bind ?? { port: this.port });
   }
 

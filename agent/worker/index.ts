@@ -11,3 +11,6 @@ export { MoveSteps, type MoveStepsOptions } from './move/steps.ts';
 export { ReplicaSteps, type ReplicaStepsOptions } from './replica/steps.ts';
 export { followLeftovers, showLeftovers } from './replica/leftovers.ts';
 export { stopMsMaxOf } from './hooks.ts';
+export { Promises } from './lease/promises.ts';
+export type { RenewalPort } from './lease/renewal-port.ts';
+export { replicaNames } from './replica/replica.ts';

@@ -2,7 +2,7 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { Listener, Task } from '../../proto/model/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
-import type { Fence } from './fence.ts';
+import type { Fence } from './lease/fence.ts';
 import type { HookRuntime } from './hooks.ts';
 import type { InterruptionRecord } from './interruption-record.ts';
 import type { SiblingRunner } from './siblings.ts';

@@ -12,7 +12,7 @@ import { listenersIn } from '../network/index.ts';
 import { layerOf, type ContainerConfig, type Runtime, type WriterVolumes } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
 import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
-import { Fence, type FenceOptions } from './fence.ts';
+import { Fence, type FenceOptions } from './lease/fence.ts';
 import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import { interruptionRecordOf } from './interruption-record.ts';

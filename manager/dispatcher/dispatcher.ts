@@ -31,6 +31,7 @@ import {
 } from '../store/index.ts';
 import { isToStart } from './assignment-set.ts';
 import { Attachments, type AttachmentOptions } from './network/attachments.ts';
+import { revokeProtocol } from '../../proto/model/cluster/standby-renewal.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './tunnels/content-relay.ts';
 import { ContentReplicator, type ContentReplicatorOptions } from './tunnels/content-replicator.ts';
@@ -52,11 +53,12 @@ import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor, type HeartbeatMonitorOptions } from './liveness/heartbeat-monitor.ts';
 import { StartHolds } from './network/start-holds.ts';
 import { StatusWriter } from './status-writer.ts';
+import { StepRelay } from './tunnels/step-relay.ts';
 import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels/tunnels.ts';
 
 export interface DispatcherOptions
   extends
-    Pick<LeaseOptions, 'confirmTerm' | 'volumeLeaseMsOf'>,
+    Pick<LeaseOptions, 'confirmTerm' | 'volumeLeaseOf'>,
     Pick<HostClaimsOptions, 'markRolledBack'>,
     Pick<AttachmentOptions, 'attach'>,
     Pick<HeartbeatMonitorOptions, 'ownNodeId' | 'followsOutage'>,
@@ -110,9 +112,9 @@ export class Dispatcher implements Running {
     },
     AnnounceExit: async (request, context) =>
       (await this.#options.shutdowns?.announceExit(nodeIdOf(context), request)) ?? {},
-    RenewLease: async ({ taskId, seen }, context) => {
-      requireSeen(this.#options.store.view(), seen);
-      return this.#leases.renew(nodeIdOf(context), taskId);
+    RenewLease: async (request, context) => {
+      requireSeen(this.#options.store.view(), request.seen);
+      return this.#leases.renew(nodeIdOf(context), request);
     },
     FetchContent: (request, context) =>
       relayContent(request, {
@@ -185,7 +187,11 @@ export class Dispatcher implements Running {
       () => sessionTiming(store.view()).reconnectSpreadMs,
     );
     this.#statusWriter = new StatusWriter(options);
-    this.#leases = new Leases(options);
+    const relay = new StepRelay({
+      openTunnel: (nodeId, address) => this.openTunnel(nodeId, address),
+      findNode: (nodeId) => store.view().get('NODE', nodeId),
+    });
+    this.#leases = new Leases({ ...options, revokeSteps: relay.steps(revokeProtocol) });
     this.#attachments = new Attachments({ ...options, sessions: this.#sessions });
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
     this.#content = new ContentReplicator({

@@ -114,6 +114,10 @@ function effectsOf(
 ): { serviceIds: string[]; outage: string; sentences: string[] } {
   const isRunning = ({ desiredState, status }: Task): boolean =>
     desiredState === 'RUNNING' && status.state === 'RUNNING';
+  const losesLease = (task: Task): boolean => {
+    const standbyIds = task.standbySets?.sets.at(-1)?.nodeIds ?? [];
+    return needsLease(task) && (standbyIds.length === 0 || standbyIds.some((id) => lostIds.has(id)));
+  };
   const tasksByService = Map.groupBy(view.list('TASK').filter(isRunning), ({ serviceId }) => serviceId);
   const services = view
     .list('SERVICE')
@@ -121,7 +125,7 @@ function effectsOf(
   const rows = services.map(({ id, spec: { name } }) => {
     const tasks = tasksByService.get(id) ?? [];
     const kept = tasks.filter(({ nodeId }) => !lostIds.has(nodeId));
-    return { id, name, all: tasks.length, lost: tasks.length - kept.length, isFenced: kept.some(needsLease) };
+    return { id, name, all: tasks.length, lost: tasks.length - kept.length, isFenced: kept.some(losesLease) };
   });
   const hit = rows.filter(({ lost }) => lost > 0).toSorted((a, b) => b.lost / b.all - a.lost / a.all);
   const fenced = rows.filter(({ isFenced }) => isFenced);

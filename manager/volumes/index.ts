@@ -28,5 +28,5 @@ export {
   standbyContainers,
   standbyNeeds,
   startReplicator,
-  volumeLeaseMsOf,
+  volumeLeaseOf,
 } from './replication/index.ts';

@@ -24,6 +24,7 @@ const featureNames: Readonly<Record<string, string>> = {
   asOfMs: '--as-of',
   copyIntervalMs: '--copy-interval',
   releaseWatchMs: '--release-watch',
+  standbyRenewal: '--standby-renewal',
   networkLayout: '--network-layout',
   singleInterface: 'layout compose',
   upgradedServices: '--upgrade-service',

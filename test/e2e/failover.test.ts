@@ -5,7 +5,7 @@ import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { audit, deployBank, inClient, marksIn, volume, writesAfter } from './bank.ts';
-import { converged, eventually, openOwnCluster, tolerateStalls, tsctl, type Cluster } from './cluster.ts';
+import { converged, eventually, onHost, openOwnCluster, tolerateStalls, tsctl, type Cluster } from './cluster.ts';
 import { pgbenchImage } from './pgbench-image.ts';
 
 const labels = { 'tallship.copies': '2', 'tallship.copies.interval': '3s', 'tallship.failover': 'auto' };
@@ -61,6 +61,27 @@ describe('a replicated database', () => {
     assert.deepEqual(missing, []);
     t.diagnostic(`the move stopped writes for ${pauseMs} ms`);
     assert.equal(await freshStandby(), from);
+  });
+
+  it('keeps running while there is no quorum, because its standby renews the lease', async () => {
+    const before = await converged(cluster, 'bank_db', 1);
+    const owner = await databaseHost();
+    await freshStandby();
+    const deadlineMs = async (): Promise<number> =>
+      Number(await onHost(cluster, owner, ['cat', `/run/tallship/leases/${before[0]?.task.id}`]));
+    const nft = (rules: string) => Promise.all(['h1', 'h2', 'h3'].map((host) => onHost(cluster, host, ['nft', rules])));
+    const chain = 'chain input { type filter hook input priority -10; iifname != lo tcp dport 2377 drop; }';
+    await nft(`table inet quorum { ${chain}; }`);
+    try {
+      const firstMs = await deadlineMs();
+      await eventually('the lease has been renewed for 20 s', async () => (await deadlineMs()) > firstMs + 20_000);
+      assert.match(await onHost(cluster, owner, ['sh', '-c', 'tsctl status || true']), /no quorum/);
+    } finally {
+      await nft('delete table inet quorum');
+    }
+    await freshStandby();
+    await writesAfter(cluster, Date.now());
+    assert.equal((await converged(cluster, 'bank_db', 1))[0]?.task.id, before[0]?.task.id);
   });
 
   it('fails over without a command, and loses only the reported interval', async (t) => {

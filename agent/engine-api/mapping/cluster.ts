@@ -58,6 +58,7 @@ export const clusterSpec = fields<ClusterSpec>({
   evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),
   fenceLeaseMs: key('Dispatcher.FenceLease', delay),
+  standbyRenewal: key('Dispatcher.StandbyRenewal', flag),
   auditRetentionMs: key('Audit.Retention', delay),
   rebalanceDelayMs: key('Orchestration.RebalanceDelay', delay),
   copyIntervalMs: key('Orchestration.CopyInterval', delay),

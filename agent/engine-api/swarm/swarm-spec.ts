@@ -23,7 +23,9 @@ export function toClusterSpec(body: unknown, stored: ClusterSpec): ClusterSpec {
   const shown = clusterSpec.read(clusterSpec.write(stored, {}), {});
   // `MeshSubnet` is a Tallship extension to Docker's API.
   const meshSubnet = key('MeshSubnet', text).read(body, {}) || stored.meshSubnet;
-  return { ...merge(clusterSpec, stored, shown, { ...shown, ...clusterSpec.read(body, {}) }), meshSubnet };
+  const { fenceLeaseMs, ...spec } = merge(clusterSpec, stored, shown, { ...shown, ...clusterSpec.read(body, {}) });
+  // A lease of 0 asks for the default, which depends on the task, and so is stored as no value.
+  return { ...spec, ...(fenceLeaseMs !== undefined && fenceLeaseMs > 0 && { fenceLeaseMs }), meshSubnet };
 }
 
 export function showClusterSpec(spec: ClusterSpec): Json {

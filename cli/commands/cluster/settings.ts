@@ -14,7 +14,7 @@ import { withUnsupported } from '../shared/unsupported.ts';
 
 /** The sections of Docker's swarm spec that flags can set. */
 type SwarmSpec = DataPathSpec &
-  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft' | 'Audit', Record<string, number>>> & {
+  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft' | 'Audit', Record<string, unknown>>> & {
     MeshSubnet?: string;
     NetworkLayout?: string;
     EncryptionConfig?: { AutoLockManagers: boolean };
@@ -86,10 +86,18 @@ const settings: readonly Flag<SwarmSpec>[] = [
   ),
   setting(
     '--fence-lease <duration>',
-    'time that a fenced task runs without reaching the leader (default: 30s)',
+    'time that a fenced task runs without a renewal; 0 restores the default (default: 8s if standbys renew its lease, or else 30s)',
     'Dispatcher',
     'FenceLease',
+    0,
   ),
+  {
+    flags: '--standby-renewal <state>',
+    description:
+      "let a volume's standbys renew the leases of its tasks, which then outlast a lost quorum (default for a new cluster: on)",
+    choices: ['on', 'off'],
+    apply: (spec, state) => void (spec.Dispatcher = { ...spec.Dispatcher, StandbyRenewal: state === 'on' }),
+  },
   setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
   setting('--audit-retention <duration>', 'time to keep audit entries (default: 90d)', 'Audit', 'Retention'),
   setting('--snapshot-interval <count>', 'log entries between Raft snapshots', 'Raft', 'SnapshotInterval'),
@@ -142,6 +150,8 @@ export function updateCommand(context: Context): Command {
       await requireSupported(context, 'ClusterSpec', { copyIntervalMs: copyIntervalMsDefault });
     if (command.getOptionValue('releaseWatch') !== undefined)
       await requireSupported(context, 'ClusterSpec', { releaseWatchMs: releaseWatchMsDefault });
+    if (command.getOptionValue('standbyRenewal') !== undefined)
+      await requireSupported(context, 'ClusterSpec', { standbyRenewal: true });
     const { networkLayout } = command.opts<{ networkLayout?: string }>();
     if (networkLayout !== undefined) await requireSupported(context, 'ClusterSpec', { networkLayout });
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });

@@ -11,10 +11,7 @@ const probeWait = { attemptsMax: 6, delayMs: 2000 };
 const stoppedFlag = '--tasks-are-stopped';
 
 export function tasksAreStoppedOption(): Option {
-  return new Option(
-    stoppedFlag,
-    'confirm that a node which is down, but whose host answers, runs no container on the data',
-  );
+  return new Option(stoppedFlag, 'confirm that a node which is down runs no container on the data');
 }
 
 /** Repeats a change of a volume's owner for a while, if it is refused because other nodes still reach the previous owner's host. */

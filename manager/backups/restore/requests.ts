@@ -10,7 +10,7 @@ import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { explainAbsence } from '../../volumes/kept/index.ts';
-import { requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
+import { acceptStopped, requireNoOtherWriter, type LatestReports } from '../../volumes/recovery/other-writer.ts';
 import { currentCopies, Volumes } from '../../volumes/volumes.ts';
 import { checkUnread, contentItemsOf, findBackup, ownRepository, readerOf, type CatalogOptions } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
@@ -83,7 +83,11 @@ export class RestoreRequests {
     signal.throwIfAborted();
     if (hooks !== undefined) await store.update(hooks.claim, actor);
     for (const build of builds) await store.update(build, actor);
-    await store.update((tx) => recordRestore(tx, restore), actor);
+    await store.update((tx) => {
+      recordRestore(tx, restore);
+      if (request.tasksAreStopped === true)
+        for (const { data, previousNodeId } of restore.status.items) acceptStopped(tx, data.source, previousNodeId);
+    }, actor);
     return this.get(request.id);
   }
 

@@ -15,13 +15,25 @@ async function open(isLeader = true): Promise<{ store: Store; clock: VirtualCloc
     for (const slot of [1, 2]) tx.create('TASK', { ...task, id: `t${slot}`, nodeId: `n${slot}`, slot });
   });
   const log = createLog({ component: 'test' });
-  return { store, clock, leases: new Leases({ store, clock, log, confirmTerm: async () => isLeader }) };
+  return {
+    store,
+    clock,
+    leases: new Leases({
+      revokeSteps: { run: () => assert.fail(), pair: () => assert.fail() },
+      store,
+      clock,
+      log,
+      confirmTerm: async () => isLeader,
+    }),
+  };
 }
 
 it('grants no more leases than replicas, and never renews an expired one', async () => {
   const { leases, clock } = await open();
   const race = async (): Promise<number[]> =>
-    (await Promise.all([leases.renew('n1', 't1'), leases.renew('n2', 't2')])).map(({ durationMs }) => durationMs);
+    (await Promise.all([leases.renew('n1', { taskId: 't1' }), leases.renew('n2', { taskId: 't2' })])).map(
+      ({ durationMs }) => durationMs,
+    );
   assert.deepEqual(await race(), [30_000, 0]);
   await clock.advance(36_000);
   assert.deepEqual(await race(), [0, 30_000]);
@@ -29,24 +41,24 @@ it('grants no more leases than replicas, and never renews an expired one', async
 
 it('grants nothing after losing the lead', async () => {
   const { leases } = await open(false);
-  await assert.rejects(leases.renew('n1', 't1'), /no longer the leader/);
+  await assert.rejects(leases.renew('n1', { taskId: 't1' }), /no longer the leader/);
 });
 
 it("refuses another node's task", async () => {
   const { leases } = await open();
-  assert.equal((await leases.renew('n2', 't1')).durationMs, 0);
+  assert.equal((await leases.renew('n2', { taskId: 't1' })).durationMs, 0);
 });
 
 it('renews nothing for a node that is down, whose agent would not learn of a stop', async () => {
   const { leases, store } = await open();
-  await leases.renew('n1', 't1');
+  await leases.renew('n1', { taskId: 't1' });
   await store.update((tx) => tx.create('NODE', { id: 'n1', status: { state: 'DOWN' } }));
-  assert.deepEqual(await leases.renew('n1', 't1'), { durationMs: 0, refusal: 'the node is down' });
+  assert.deepEqual(await leases.renew('n1', { taskId: 't1' }), { durationMs: 0, refusal: 'the node is down' });
 });
 
 it('refuses while an older manager could become the leader', async () => {
   const { leases, store } = await open();
   const description = { hostname: 'old', version: '0.1.0' };
   await store.update((tx) => tx.create('NODE', { spec: { role: 'MANAGER' }, description }));
-  assert.match((await leases.renew('n1', 't1')).refusal, /manager old needs an upgrade/);
+  assert.match((await leases.renew('n1', { taskId: 't1' })).refusal, /manager old needs an upgrade/);
 });

@@ -1,10 +1,11 @@
-import type { Clock, Log } from '../../../proto/base/index.ts';
+import type { Log } from '../../../proto/base/index.ts';
 import type { Lease } from '../../../proto/gen/tallship/v1/Lease.ts';
+import type { LeaseRequest } from '../../../proto/gen/tallship/v1/LeaseRequest.ts';
 import { mayHang } from '../../../proto/model/health/conditions.ts';
 import { isFinal, isWanted, type Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import {
-  clockRateMax,
+  expiryMsOf,
   holdsLease,
   leaseLabel,
   leaseMsOf,
@@ -15,26 +16,22 @@ import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
-import { partsForTask, type Store, type View } from '../../store/index.ts';
+import { partsForTask, type View } from '../../store/index.ts';
 import { findLeaseRival } from './lease-rival.ts';
+import { revokeRenewals, type RevocationPorts } from './revocation.ts';
+import { changedSets, withStandbys } from './standby-sets.ts';
 
-/** The time that a node has to kill a container whose lease has expired. */
-const killMsMax = 5000;
 const retryMs = 1000;
 /** The shortest lease for a task whose agent has announced its exit. It covers a restart of the agent on a busy host. */
 const restartLeaseMs = 30_000;
 
-export interface LeaseOptions {
-  readonly store: Store;
-  readonly clock: Clock;
+export interface LeaseOptions extends RevocationPorts {
   readonly log: Log;
-  /**
-   * Asks a Raft quorum whether this manager is still the leader of its term. The confirmation must be obtained after the call begins. A
-   * store without Raft omits this option.
-   */
-  readonly confirmTerm?: () => Promise<boolean>;
-  /** Returns the lease duration that a task's volumes require, which overrides the cluster's default. */
-  readonly volumeLeaseMsOf?: (task: Task, view: View) => number | undefined;
+  /** Returns what a task's volumes ask of its lease: a duration in place of the cluster's, and the sorted IDs of the nodes that may renew it. */
+  readonly volumeLeaseOf?: (
+    task: Task,
+    view: View,
+  ) => { durationMs: number | undefined; standbyIds: readonly string[] };
 }
 
 interface Holder {
@@ -54,6 +51,8 @@ export class Leases {
   readonly #holders = new Map<string, Holder>();
   /** Cancels the timer of each task that may be running on a restart lease. The task's ordinary lease cannot expire before that timer. */
   readonly #restarts = new Map<string, () => void>();
+  /** The IDs of the tasks whose standby sets are being stored. */
+  readonly #recordingSets = new Set<string>();
   #isStopped = false;
 
   constructor(options: LeaseOptions) {
@@ -70,8 +69,8 @@ export class Leases {
     for (const cancel of this.#restarts.values()) cancel();
   }
 
-  async renew(nodeId: string, taskId: string): Promise<Lease> {
-    const { store, confirmTerm, volumeLeaseMsOf } = this.#options;
+  async renew(nodeId: string, { taskId, standbySequence }: LeaseRequest): Promise<Lease> {
+    const { store, confirmTerm, volumeLeaseOf } = this.#options;
     const isDeposed = (await confirmTerm?.()) === false;
     if (isDeposed || this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
     const view = store.view();
@@ -81,28 +80,53 @@ export class Leases {
       return { durationMs: 0, refusal: 'the task is no longer assigned to this node' };
     }
     // Refuse to renew for a node that is marked down. Its agent could renew without a session, but would then never learn that its task has
-    // to stop.
-    if (view.get('NODE', nodeId)?.status.state === 'DOWN') return { durationMs: 0, refusal: 'the node is down' };
+    // to stop. It keeps the standby nodes that it has, because it may only have missed a few heartbeats.
+    if (view.get('NODE', nodeId)?.status.state === 'DOWN') {
+      const held = task.standbySets?.sets.find(({ sequence }) => sequence === standbySequence);
+      return { durationMs: 0, refusal: 'the node is down', ...withStandbys(held, leaseMsOf(task), view) };
+    }
     // A task that hangs on a sick node never reports its end, so only the expiry of its lease can show that it no longer writes.
     if (!isWanted(task) && mayHang(view.get('NODE', nodeId), partsForTask(task, view)))
       return { durationMs: 0, refusal: 'the node is sick' };
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
     if (refusal !== undefined) return { durationMs: 0, refusal };
-    const wantedMs = volumeLeaseMsOf?.(task, view) ?? outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
+    const { durationMs: wantedMs = outageTimingsOf(view.cluster()?.spec).fenceLeaseMs, standbyIds = [] } =
+      volumeLeaseOf?.(task, view) ?? {};
     // Never shorten a lease, because the agent may miss this response and keep its earlier deadline.
     const durationMs = Math.max(holder?.durationMs ?? 0, wantedMs);
     this.#extend(taskId, durationMs);
     if (leaseMsOf(task) < durationMs) await this.#record(taskId, durationMs);
-    if (durationMs >= restartLeaseMs || !isAgentStopped(view.get('NODE', nodeId))) return { durationMs, refusal: '' };
+    // A leader that cannot write still renews leases, so the response has the stored set, and does not wait for the new one.
+    if (changedSets(task, standbyIds, standbySequence) !== undefined)
+      void this.#recordSets(taskId, standbyIds, standbySequence);
+    const lease = { durationMs, refusal: '', ...withStandbys(task.standbySets?.sets.at(-1), durationMs, view) };
+    if (durationMs >= restartLeaseMs || !isAgentStopped(view.get('NODE', nodeId))) return lease;
     this.#extendForRestart(taskId);
     await this.#recordRestart(taskId);
-    return { durationMs: restartLeaseMs, refusal: '' };
+    return { ...lease, durationMs: restartLeaseMs };
+  }
+
+  async #recordSets(taskId: string, wantedIds: readonly string[], reported: number | undefined): Promise<void> {
+    const { store, log } = this.#options;
+    if (this.#recordingSets.has(taskId)) return;
+    this.#recordingSets.add(taskId);
+    try {
+      await store.update((tx) => {
+        const task = unfinished(tx.get('TASK', taskId));
+        const sets = task && changedSets(task, wantedIds, reported);
+        if (sets !== undefined && !this.#isStopped) tx.patch('TASK', taskId, { standbySets: { sets } });
+      });
+    } catch (err) {
+      log.debug({ err, task: taskId }, "cannot record a lease's standby nodes; the next renewal tries again");
+    } finally {
+      this.#recordingSets.delete(taskId);
+    }
   }
 
   #extendForRestart(taskId: string): void {
     const { clock, log } = this.#options;
     this.#restarts.get(taskId)?.();
-    const cancel = clock.after(restartLeaseMs * clockRateMax + killMsMax, () => {
+    const cancel = clock.after(expiryMsOf(restartLeaseMs), () => {
       this.#restarts.delete(taskId);
       // If this write fails, the next leader only waits longer than it needs to.
       this.#recordRestart(taskId).catch((err: unknown) =>
@@ -142,8 +166,22 @@ export class Leases {
 
   #extend(taskId: string, durationMs: number): void {
     this.#holders.get(taskId)?.cancel();
-    const cancel = this.#options.clock.after(durationMs * clockRateMax + killMsMax, () => void this.#expire(taskId));
+    const cancel = this.#options.clock.after(expiryMsOf(durationMs), () => this.#revoke(taskId, durationMs));
     this.#holders.set(taskId, { durationMs, isExpired: false, cancel });
+  }
+
+  /** Ends a lease that the leader has not renewed in time. Until its standby nodes have answered, a renewal still saves the task. */
+  #revoke(taskId: string, durationMs: number): void {
+    const setCancel = (cancel: () => void): void =>
+      void this.#holders.set(taskId, { durationMs, isExpired: false, cancel });
+    if (this.#restarts.has(taskId))
+      return setCancel(this.#options.clock.after(retryMs, () => this.#revoke(taskId, durationMs)));
+    const renewed = new AbortController();
+    setCancel(() => renewed.abort());
+    revokeRenewals(taskId, this.#options, renewed.signal).then(
+      () => (renewed.signal.aborted ? undefined : this.#expire(taskId)),
+      () => undefined,
+    );
   }
 
   /**
@@ -152,12 +190,6 @@ export class Leases {
    */
   async #expire(taskId: string): Promise<void> {
     const { store, clock, log } = this.#options;
-    const holder = this.#holders.get(taskId);
-    if (holder !== undefined && this.#restarts.has(taskId))
-      return void this.#holders.set(taskId, {
-        ...holder,
-        cancel: clock.after(retryMs, () => void this.#expire(taskId)),
-      });
     const expired = { durationMs: 0, isExpired: true, cancel: (): void => undefined };
     this.#holders.set(taskId, expired);
     try {

@@ -30,7 +30,7 @@ import {
   withReplacedCopy,
   withStaleCopy,
 } from '../volumes.ts';
-import { requireNoOtherWriter, type LatestReports } from '../recovery/other-writer.ts';
+import { acceptStopped, requireNoOtherWriter, type LatestReports } from '../recovery/other-writer.ts';
 import { tasksUsing } from '../reconcile.ts';
 import { hasCleanupOn, noteReplaced } from '../replication/state.ts';
 
@@ -138,7 +138,7 @@ export function forgetCopy(tx: Transaction, source: string, reference: string, r
   if (copies.length === 0) throw noCopy(source, reference);
   const operation = operationOf(tx, 'CAUSE_CHOICE', source);
   for (const copy of copies) {
-    if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view, reports);
+    if (copy.state !== 'COPY_STALE') refuseInUse(tx, source, copy, reports);
     else if (!volumes.silentNodes.some(({ id }) => id === copy.nodeId)) continue;
     if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source, operation);
     volume = withStaleCopy(volume, copy);
@@ -181,11 +181,11 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
   if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source, operation);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
-    refuseInUse(source, previous, tx.view, reports);
+    refuseInUse(tx, source, previous, reports);
     volume = withReplacedCopy(volume, previous, node.id);
   }
   for (const rival of rivalsOf(volume, volumes)) {
-    for (const copy of currentCopies(rival)) refuseInUse(rival.id, copy, tx.view, reports);
+    for (const copy of currentCopies(rival)) refuseInUse(tx, rival.id, copy, reports);
     volumes.write(tx, withoutCurrentCopies(rival), operation);
   }
   const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
@@ -303,8 +303,12 @@ export function keepOneAdvice(
   return `${stop}keep one copy, and give up each other with ${commands.toSorted().join(' or ')}`;
 }
 
-function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View, reports: LatestReports): void {
-  if (!isReady(nodeId, view)) return requireNoOtherWriter(source, nodeId, view, reports);
+function refuseInUse(tx: Transaction, source: string, { nodeId, hostname }: Copy, reports: LatestReports): void {
+  const { view } = tx;
+  if (!isReady(nodeId, view))
+    return reports === undefined
+      ? acceptStopped(tx, source, nodeId)
+      : requireNoOtherWriter(source, nodeId, view, reports);
   const services = new Set(tasksUsing(source, nodeId, view).map(({ serviceName }) => serviceName));
   if (services.size === 0) return;
   throw new AppError(

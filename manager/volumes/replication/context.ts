@@ -1,6 +1,7 @@
 /** The dependencies of the replication jobs. */
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
+import type { RevokeStepRequest } from '../../../proto/gen/tallship/v1/RevokeStepRequest.ts';
 import type { PrefetchStep } from '../../../proto/model/images/prefetch.ts';
 import type {
   ReplicaState,
@@ -19,6 +20,7 @@ import { edit, hostnameOf, keptName, withKept } from './state.ts';
 
 export interface ReplicationPorts extends StepPorts<ReplicationStep, ReplicationReply> {
   readonly prefetchSteps: Steps<PrefetchStep, unknown>;
+  readonly revokeSteps: Steps<RevokeStepRequest, unknown>;
   readonly tryPlacement: TryPlacement;
 }
 

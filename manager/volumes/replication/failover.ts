@@ -6,7 +6,7 @@ import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import { hasBadDisk, isBarred, poolRefusesWrites } from '../../../proto/model/health/conditions.ts';
 import { isFinal, type Replication } from '../../../proto/model/index.ts';
-import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
+import { failoverLeaseMsOf } from '../../../proto/model/cluster/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { isAgentStopped, isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';
@@ -22,6 +22,7 @@ import {
   hasNoWriter,
   isBehindFence,
   lastLeaseMs,
+  lastStandbyRenewalMs,
   managersMin,
   wantsFailover,
 } from './fence.ts';
@@ -150,12 +151,12 @@ function foundLostAtMs({ records }: Group, nowMs: number): number {
 
 /**
  * When the owner failed. `max-age` limits the age of the copy at that time. The lease that the cluster then waits does not count, or a short
- * `max-age` would forbid every failover. A silent owner has been fenced by the end of that lease, but the tasks of a sick one run on, so any
- * further delay counts. A pool that does not refuse writes may only be slow, and has not failed for as long as its tasks run.
+ * `max-age` would forbid every failover. Any further time for which its tasks may run on counts, because the owner is only sick, or because
+ * standby nodes renew their leases. A pool that does not refuse writes may only be slow, and has not failed for as long as its tasks run.
  */
 function failedAtMs(group: Group, nowMs: number): number {
-  const waitMs = refusesWrites(group) ? outageTimingsOf(group.view.cluster()?.spec).fenceLeaseMs : 0;
-  return Math.max(foundLostAtMs(group, nowMs), lastWriteMs(group, nowMs) - waitMs);
+  const waitMs = refusesWrites(group) ? failoverLeaseMsOf(group.view.cluster()?.spec) : 0;
+  return Math.max(foundLostAtMs(group, nowMs), lastWriteMs(group, nowMs) - waitMs, lastStandbyRenewalMs(group, nowMs));
 }
 
 /** Whether the owner's pool has answered its test with an error, and has then not disproved that with a snapshot. */
@@ -197,15 +198,15 @@ function lastWriteMs(group: Group, nowMs: number): number {
 /** Until when a lost owner may recover without a failover. */
 function graceEndMs(group: Group, { takenAtMs }: Target, nowMs: number): number {
   const { view, ownerId, records, intervalMs, isFast } = group;
-  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
+  const leaseMs = failoverLeaseMsOf(view.cluster()?.spec);
   const lostAtMs = Math.max(...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs)));
   // Tasks that run on an owner whose new snapshots keep arriving have a pool that works, whatever its test says.
-  if (runsWhileSick(group) && takenAtMs >= lostAtMs) return pastTime(takenAtMs, nowMs) + intervalMs + fenceLeaseMs;
+  if (runsWhileSick(group) && takenAtMs >= lostAtMs) return pastTime(takenAtMs, nowMs) + intervalMs + leaseMs;
   // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease.
-  if (!isFast) return lostAtMs + fenceLeaseMs;
+  if (!isFast) return lostAtMs + leaseMs;
   // A fast failover's lease ends sooner than a host can reboot, so it waits only for an owner that may still send its last writes.
   if (!canSend(group)) return lostAtMs;
-  return lostAtMs + (hasBadDisk(view.get('NODE', ownerId)) ? fastLeaseMs : fenceLeaseMs);
+  return lostAtMs + (hasBadDisk(view.get('NODE', ownerId)) ? fastLeaseMs : leaseMs);
 }
 
 export type FailoverDecision =
@@ -239,9 +240,10 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   const ageMs = failedAtMs(group, nowMs) - target.takenAtMs;
   if (ageMs > maxAgeMs) {
     const { lostMs, divergedCopyAtMs } = lossOf(group, target, nowMs);
-    // Nothing says when the tasks of a sick owner last wrote, or when two copies diverged.
+    // Nothing says when tasks that ran on last wrote, or when two copies diverged.
+    const mayHaveRunOn = problem === 'sick' || lastStandbyRenewalMs(group, nowMs) > foundLostAtMs(group, nowMs);
     const age =
-      problem === 'sick' || divergedCopyAtMs !== undefined
+      mayHaveRunOn || divergedCopyAtMs !== undefined
         ? `may lack ${Math.ceil(lostMs / 1000)}s of writes`
         : `was ${Math.ceil(ageMs / 1000)}s old at the time of the failure`;
     return refuse(`the copy on ${hostnameOf(view, target.nodeId)} ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`);

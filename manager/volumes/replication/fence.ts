@@ -1,7 +1,15 @@
 /** Fencing: decides when no task can be writing to the owner's copy, even though the owner is unreachable. */
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { isFinal, isJob, joinedServicesOf, mountsOf, type Task } from '../../../proto/model/index.ts';
-import { holdsLease, leaseMsOf, needsLease } from '../../../proto/model/cluster/outage.ts';
+import {
+  expiryMsOf,
+  failoverLeaseMsOf,
+  holdsLease,
+  isFenced,
+  leaseMsOf,
+  needsLease,
+  standbyLeaseMs,
+} from '../../../proto/model/cluster/outage.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { isLive } from '../tasks.ts';
@@ -55,10 +63,32 @@ export function supportsFastFailover(nodeId: string, view: View): boolean {
   return node !== undefined && versionOf(node) >= 4;
 }
 
-/** The lease duration that a task's volumes ask for. Undefined if the cluster's default duration applies. */
-export function volumeLeaseMsOf(task: Task, view: View): number | undefined {
+/** The lease duration of a task with a volume that fails over fast. Undefined for any other task. */
+function fastLeaseMsOf(task: Task, view: View): number | undefined {
   if (view.count('VOLUME_SETTINGS') === 0 || !supportsFastFailover(task.nodeId, view)) return undefined;
   return sourcesOf(task, view).some((source) => settingsOf(view, source).isFast) ? fastLeaseMs : undefined;
+}
+
+/** Whether a node takes part in the renewal of leases by standby nodes, as an owner or as a standby. */
+export function mayRenew(nodeId: string, view: View): boolean {
+  const node = view.get('NODE', nodeId);
+  return view.cluster()?.spec.standbyRenewal === true && node !== undefined && versionOf(node) >= 7;
+}
+
+/**
+ * What a task's volumes ask of its lease: a duration in place of the cluster's, and the sorted IDs of the nodes that may renew it. Those are
+ * all standby nodes or none, so that the target of any promotion can revoke the lease.
+ */
+export function volumeLeaseOf(task: Task, view: View): { durationMs: number | undefined; standbyIds: string[] } {
+  const fastMs = fastLeaseMsOf(task, view);
+  // The outage policy `fence` replaces a task on any node, and must not wait for a standby to do so.
+  if (isFenced(task) || !mayRenew(task.nodeId, view)) return { durationMs: fastMs, standbyIds: [] };
+  const standbys = sourcesOf(task, view).flatMap((source) => view.get('REPLICATION', source)?.standbys ?? []);
+  const ids = [...new Set(standbys.map(({ nodeId }) => nodeId))].filter((id) => view.get('NODE', id) !== undefined);
+  return {
+    durationMs: fastMs ?? failoverLeaseMsOf(view.cluster()?.spec),
+    standbyIds: ids.every((id) => mayRenew(id, view)) ? ids.toSorted() : [],
+  };
 }
 
 /**
@@ -66,7 +96,7 @@ export function volumeLeaseMsOf(task: Task, view: View): number | undefined {
  * shorter one.
  */
 function hasWantedFence(task: Task, view: View): boolean {
-  return needsLease(task) && leaseMsOf(task) <= (volumeLeaseMsOf(task, view) ?? Infinity);
+  return needsLease(task) && leaseMsOf(task) <= (fastLeaseMsOf(task, view) ?? Infinity);
 }
 
 /** Returns whether a task must be fenced by a lease. Call it in the transaction that assigns the task. */
@@ -170,6 +200,21 @@ export function lastLeaseMs({ view, ownerId, members }: Group, nowMs: number): n
     return own.length === 0 ? nowMs : own.map(({ status }) => (isFinal(status.state) ? status.atMs : nowMs));
   });
   return ends.length === 0 ? nowMs : Math.max(...ends);
+}
+
+/**
+ * Until when standby nodes may have kept a task on the owner alive, apart from the time that it takes to end such a lease. It is later than
+ * the owner's failure if the leader could not reach them. It is 0 if they may renew no task's lease.
+ */
+export function lastStandbyRenewalMs({ view, ownerId, members }: Group, nowMs: number): number {
+  const renewed = view
+    .tasksOfNode(ownerId)
+    .filter((task) => task.standbySets && hasMember({ members: [...members] }, task));
+  const endMsOf = ({ status }: Task): number => (isFinal(status.state) ? status.atMs : nowMs);
+  return Math.max(
+    0,
+    ...renewed.map((task) => endMsOf(task) - expiryMsOf(leaseMsOf(task)) - expiryMsOf(standbyLeaseMs)),
+  );
 }
 
 /**

@@ -4,4 +4,4 @@ export { preparationFor, retryPreparationFor } from './preparation.ts';
 export { standbyContainers, standbyNeeds } from './prefetch.ts';
 export { applyPromoteRequest } from './promote.ts';
 export { startReplicator } from './replicator.ts';
-export { volumeLeaseMsOf } from './fence.ts';
+export { volumeLeaseOf } from './fence.ts';

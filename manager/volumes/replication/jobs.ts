@@ -11,7 +11,7 @@ import { cleanUp } from './cleanup.ts';
 import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
-import { hasNoWriter } from './fence.ts';
+import { hasNoWriter, mayRenew } from './fence.ts';
 import { canSend, explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
@@ -149,8 +149,11 @@ async function verify(context: JobContext, { records, sources }: Group, nodeId: 
 /** Activates the standby's copies and completes a promotion, once no task can write to the old copy. A new leader can repeat every step. */
 async function promote(context: JobContext, source: string, promotion: Promotion): Promise<undefined> {
   const { store } = context;
-  const { id, toId, sources } = promotion;
+  const { id, fromId, toId, sources } = promotion;
   try {
+    // Managers that have returned to an older state may not know the task whose lease the target renews.
+    if (!isReady(fromId, store.view()) && mayRenew(toId, store.view()))
+      await context.revokeSteps.run({ nodeId: toId, step: { ownerId: fromId } }, context.signal);
     const disk = await inspectPool(context, toId, sources);
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
     for (const name of sources) {

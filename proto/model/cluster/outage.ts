@@ -13,6 +13,15 @@ export const leaseLabel = label.lease.key;
 
 /** The largest ratio of the leader's clock rate to a node's clock rate that leases allow for. */
 export const clockRateMax = 1.01;
+/** The time that a node has to kill a container whose lease has expired. */
+const killMsMax = 5000;
+/** The longest time for which standby nodes renew a lease, and the default length of a lease that they may renew. */
+export const standbyLeaseMs = 8000;
+
+/** How long after a renewal, on the clock of the node that gave it, the task must have been killed unless it was renewed again. */
+export function expiryMsOf(leaseMs: number): number {
+  return leaseMs * clockRateMax + killMsMax;
+}
 
 export function isFenced(object: WithOptions): boolean {
   return optionsOf(object).outagePolicy === 'OUTAGE_FENCE';
@@ -50,6 +59,11 @@ type OutageTimings = Readonly<Record<'evictionDelayMs' | 'massEvictionIntervalMs
 export function outageTimingsOf(spec: ClusterSpec | undefined): OutageTimings {
   const { evictionDelayMs = 0, massEvictionIntervalMs = 10_000, fenceLeaseMs = 30_000 } = spec ?? {};
   return { evictionDelayMs, massEvictionIntervalMs, fenceLeaseMs };
+}
+
+/** The lease of a task whose volume fails over automatically. It can be short if it does not depend on the quorum. */
+export function failoverLeaseMsOf(spec: ClusterSpec | undefined): number {
+  return spec?.standbyRenewal === true ? (spec.fenceLeaseMs ?? standbyLeaseMs) : outageTimingsOf(spec).fenceLeaseMs;
 }
 
 /** The shortest fence lease. A lease must outlast a leader election and the agent's search for the new leader. */

@@ -86,7 +86,8 @@ export function unchecked(reason: string): Verdict {
 }
 
 const managerPorts = [2377, 4222, 4223, 4224, 6222].map((port) => `${port}/tcp`);
-const slowTransfers = 'so volumes and images may have to go through the leader';
+const slowTransfers =
+  'so a standby there cannot renew leases, and volumes and images may have to go through the leader';
 const proxyPorts = ingressPorts.map((port) => `${port}/tcp`);
 const proxyConflict =
   'once a service has a domain, the proxy takes its ports whenever they are free: stop that program, or exclude this node with `tsctl ingress configure --constraint`';

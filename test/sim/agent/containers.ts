@@ -217,9 +217,9 @@ export class Containers {
 
   /** The container's watchdog, which runs on while the agent is away. */
   #watchLease(id: string, leaseFile: string): void {
-    const { world, disk } = this.#options.machine;
+    const { world, disk, uptimeMs } = this.#options.machine;
     if (!isLive(this.find(id))) return;
-    if (Number(disk.read(leaseFile) ?? 0) <= world.nowMs) this.exit(id, 137);
+    if (Number(disk.read(leaseFile) ?? 0) <= uptimeMs) this.exit(id, 137);
     else world.after(1000, () => this.#watchLease(id, leaseFile));
   }
 

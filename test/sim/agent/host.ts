@@ -19,6 +19,7 @@ import { HostFaults } from './faults.ts';
 import { FakeKernel } from './kernel.ts';
 import { SimulatedPool } from './pool.ts';
 import { openVolumeStore, WorkerNode } from './product.ts';
+import { SimulatedRenewalPort } from './renewal-port.ts';
 import { fakeImages, FakeRuntime } from './runtime.ts';
 import { processClock } from '../machine/clock.ts';
 
@@ -88,6 +89,7 @@ export class SimulatedHost {
   readonly #options: HostOptions;
   readonly #hostname: string;
   readonly #kernel = new FakeKernel();
+  readonly #renewalPort: SimulatedRenewalPort;
   readonly images = new Set<string>();
   /** Keeps this host from playing an agent without feeds, whose proxy is never configured. */
   alwaysHasFeeds = false;
@@ -111,6 +113,7 @@ export class SimulatedHost {
     this.#hostname = machine.name;
     this.containers = new Containers(options, (id) => this.tasks.get(id) ?? this.#knownTasks.get(id));
     this.disk = new SimulatedDisk(this);
+    this.#renewalPort = new SimulatedRenewalPort(machine);
     this.pool = options.hasPool === true ? new SimulatedPool(machine) : undefined;
     machine.isOn = false;
     const { tap } = machine.network;
@@ -218,7 +221,18 @@ export class SimulatedHost {
 
   /** The host keeps running, but nothing gets through. */
   cut(isCut: boolean): void {
+    this.cutFromManagers(isCut);
+    this.#renewalPort.isBlocked = isCut;
+  }
+
+  /** The host still reaches the other hosts. */
+  cutFromManagers(isCut: boolean): void {
     for (const line of this.#lines()) line.isCut = isCut;
+  }
+
+  /** Stops the agent for a while, as an overloaded host does. Its containers, their watchdogs and the host's clock run on. */
+  pause(durationMs: number): void {
+    if (this.#process !== undefined) this.#process.pausedUntilMs = this.machine.world.nowMs + durationMs;
   }
 
   /** Runs code in the agent's process, if there is one. */
@@ -325,6 +339,7 @@ export class SimulatedHost {
       managers: () => this.#options.managers,
       credentials: () => ({ certificate: '', key: '', root: '' }),
       seen: () => this.#seen,
+      renewalPort: this.#renewalPort,
       publish: () => false,
       hostTests: () => this.faults.tests(),
       hello: () => {

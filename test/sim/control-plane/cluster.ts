@@ -33,7 +33,8 @@ import type { Proxies } from '../../../manager/routes/index.ts';
 import { fitsBeside, startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
-import { startMover, startReplicator, trackVolumes, volumeLeaseMsOf } from '../../../manager/volumes/index.ts';
+import { startMover, startReplicator, trackVolumes, volumeLeaseOf } from '../../../manager/volumes/index.ts';
+import { revokeProtocol } from '../../../proto/model/cluster/standby-renewal.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import { untilAborted } from '../../../proto/base/abort.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
@@ -176,7 +177,7 @@ export class SimulatedCluster {
     const dispatcher = startDispatcher({
       shutdowns,
       followsOutage,
-      volumeLeaseMsOf,
+      volumeLeaseOf,
       store,
       clock,
       log,
@@ -200,13 +201,17 @@ export class SimulatedCluster {
       run: (call, signal) => delayed(call, signal, () => atOnce.run(call, signal)),
       pair: (call, peer, signal) => delayed(call, signal, () => atOnce.pair(call, peer, signal)),
     };
-    const replication = { steps: this.replicas.steps, prefetchSteps: this.replicas.prefetchSteps };
     const raft = { status: () => ({}) as RaftStatus };
     const writer = stackWriter(raft);
     const relay = new StepRelay({
       openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address),
       findNode: (nodeId) => this.store.view().get('NODE', nodeId),
     });
+    const replication = {
+      steps: this.replicas.steps,
+      prefetchSteps: this.replicas.prefetchSteps,
+      revokeSteps: relay.steps(revokeProtocol),
+    };
     const proxies = { nodes: () => this.proxies?.() ?? [], changes: this.proxyChanges };
     const past = [...this.#pastStats];
     const requests = new RequestHistory(clock, this.stats, store, async function* () {

@@ -6,7 +6,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The agent's own state files. Its volumes are behind the storage driver. */
 const agentFiles =
-  /^agent\/(host\/files|runtime\/lifecycle\/watchdog|volume\/(staging|swap)|worker\/(fence|interruption-record|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
+  /^agent\/(host\/files|runtime\/lifecycle\/watchdog|volume\/(staging|swap)|worker\/(lease\/(fence|standby-renewals)|interruption-record|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
 
 const backupFiles = /^agent\/backup\/(clone|probe|repository|restic|stage-copy|tree-copy|restore\/(place|steps))\.ts$/;
 

@@ -29,6 +29,8 @@ export class Machine {
   readonly memory = { totalBytes: 4 * 2 ** 30, usedBytes: 0 };
   /** How far the machine's idea of the date is off. */
   clockOffsetMs = 0;
+  /** How fast its uptime advances. Set it before the first lease, because a change makes the uptime jump. */
+  clockRate = 1;
   isOn = true;
   /** What happens when a process dies in the middle of its work: it alone, or the whole machine. */
   #fallsWhole = false;
@@ -42,6 +44,10 @@ export class Machine {
     this.clusterId = clusterId;
     this.disk = new Disk(this.world);
     network.machines.push(this);
+  }
+
+  get uptimeMs(): number {
+    return this.world.nowMs * this.clockRate;
   }
 
   start(name: string): SimProcess {

@@ -52,7 +52,8 @@ export interface ClusterSpecInput {
    */
   'massEvictionIntervalMs'?: (number | string | Long);
   /**
-   * How long a fenced task runs without contact to the leader; 30000 when absent.
+   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task whose lease standby nodes may renew, and
+   * otherwise 30000.
    */
   'fenceLeaseMs'?: (number | string | Long);
   /**
@@ -99,6 +100,11 @@ export interface ClusterSpecInput {
    * earlier release lacks the field, and waits for 60 seconds. An update without this field keeps the setting.
    */
   'releaseWatchMs'?: (number | string | Long);
+  /**
+   * If true, the standby nodes of a volume with automatic failover renew the leases of its tasks while the leader does not. A cluster from an
+   * earlier release lacks the field. An update without this field keeps the setting.
+   */
+  'standbyRenewal'?: (boolean);
 }
 
 export interface ClusterSpec {
@@ -149,7 +155,8 @@ export interface ClusterSpec {
    */
   'massEvictionIntervalMs'?: (number);
   /**
-   * How long a fenced task runs without contact to the leader; 30000 when absent.
+   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task whose lease standby nodes may renew, and
+   * otherwise 30000.
    */
   'fenceLeaseMs'?: (number);
   /**
@@ -196,4 +203,9 @@ export interface ClusterSpec {
    * earlier release lacks the field, and waits for 60 seconds. An update without this field keeps the setting.
    */
   'releaseWatchMs'?: (number);
+  /**
+   * If true, the standby nodes of a volume with automatic failover renew the leases of its tasks while the leader does not. A cluster from an
+   * earlier release lacks the field. An update without this field keeps the setting.
+   */
+  'standbyRenewal'?: (boolean);
 }

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: dispatcher.proto
 
+import type { LeaseStandbysInput as _tallship_v1_LeaseStandbysInput, LeaseStandbys as _tallship_v1_LeaseStandbys } from '../../tallship/v1/LeaseStandbys.ts';
 
 export interface LeaseInput {
   /**
@@ -8,6 +9,10 @@ export interface LeaseInput {
    */
   'durationMs'?: (number);
   'refusal'?: (string);
+  /**
+   * Replaces the standby nodes of earlier responses, also in a refusal. Without it, only the leader renews the lease.
+   */
+  'standbys'?: (_tallship_v1_LeaseStandbysInput);
 }
 
 export interface Lease {
@@ -16,4 +21,8 @@ export interface Lease {
    */
   'durationMs': (number);
   'refusal': (string);
+  /**
+   * Replaces the standby nodes of earlier responses, also in a refusal. Without it, only the leader renews the lease.
+   */
+  'standbys'?: (_tallship_v1_LeaseStandbys);
 }

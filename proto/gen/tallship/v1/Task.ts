@@ -8,6 +8,7 @@ import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPo
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from '../../tallship/v1/TaskStorage.ts';
 import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
 import type { ServiceNamesInput as _tallship_v1_ServiceNamesInput, ServiceNames as _tallship_v1_ServiceNames } from '../../tallship/v1/ServiceNames.ts';
+import type { StandbySetsInput as _tallship_v1_StandbySetsInput, StandbySets as _tallship_v1_StandbySets } from '../../tallship/v1/StandbySets.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from '../../tallship/v1/TaskReload.ts';
 import type { Long } from '@grpc/proto-loader';
@@ -103,6 +104,10 @@ export interface TaskInput {
    * only for the agent, from the dependencies that the stack's last deployment stores.
    */
   'healthyOwners'?: (_tallship_v1_ServiceNamesInput);
+  /**
+   * Absent if only the leader has ever been allowed to renew the task's lease.
+   */
+  'standbySets'?: (_tallship_v1_StandbySetsInput);
   /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */
@@ -217,6 +222,10 @@ export interface Task {
    * only for the agent, from the dependencies that the stack's last deployment stores.
    */
   'healthyOwners'?: (_tallship_v1_ServiceNames);
+  /**
+   * Absent if only the leader has ever been allowed to renew the task's lease.
+   */
+  'standbySets'?: (_tallship_v1_StandbySets);
   /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */

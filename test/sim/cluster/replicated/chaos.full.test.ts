@@ -16,3 +16,13 @@ describe('replicated volumes in simulated worlds with slow disks', () => {
     });
   }
 });
+
+describe('replicated volumes in simulated worlds whose standbys renew leases', () => {
+  for (let seed = 3001; seed <= 3010; seed += 1) {
+    it(`are never in use on two copies (world ${seed})`, async () => {
+      const { violation } = await runReplicatedChaos({ seed });
+      const replay = `replay it with: npm run sim -- --world replicated --seed ${seed} --trace`;
+      assert.equal(violation && `${violation.checker}: ${violation.message}; ${replay}`, undefined);
+    });
+  }
+});

@@ -4,6 +4,7 @@ import { chooseFaults } from '../../raft/faults.ts';
 import { hostFaults, powerCycle, request, tell, tooMuch } from '../chaos.ts';
 import { WholeCluster } from '../whole.ts';
 import { outage, outageWithOldCopy, storageFaults } from './faults.ts';
+import { renewalFaults, varyHosts } from './renewal-faults.ts';
 import { ReplicatedRules } from './rules.ts';
 import { awaitCopies, destroyOwner, failsOver, settle, type Run } from './settle.ts';
 import { checkOnTrial, trialFormats } from '../trial.ts';
@@ -23,9 +24,11 @@ import {
 const firstSlowSeed = 1000;
 /** From this seed on, other services share the database's volume. They update start-first, unless the upgrade is on trial. */
 const firstSharedSeed = 2000;
+/** From this seed on, the standbys renew leases, as in a new cluster. Such a cluster has no upgrade on trial, and always fails over by itself. */
+const firstRenewalSeed = 3000;
 
 function isOnTrial(seed: number): boolean {
-  return seed >= firstSlowSeed && seed % 3 === 1;
+  return seed >= firstSlowSeed && seed < firstRenewalSeed && seed % 3 === 1;
 }
 
 function setupOf(seed: number): Setup {
@@ -41,6 +44,7 @@ function setupOf(seed: number): Setup {
     failover: random() < 0.7 ? automatic : 'manual',
     isLabelledAtFirst: random() < 0.5,
     ...(seed >= firstSharedSeed && { sharedOrder: isOnTrial(seed) ? 'STOP_FIRST' : 'START_FIRST' }),
+    ...(seed >= firstRenewalSeed && { standbyRenewal: true, managers: 3, failover: automatic }),
   };
   return { ...setup, isIntervalOfCluster: seed % 2 === 1 && setup.failover === 'auto' && setup.maxAgeMs > 30_000 };
 }
@@ -59,6 +63,7 @@ export async function runReplicatedChaos({ seed, listener, only, troubleMs = 40_
   const cluster: WholeCluster = new WholeCluster({ ...options, ...(listener && { listener }) });
   const { managers } = cluster;
   const run = { cluster, rules, setup };
+  if (seed >= firstRenewalSeed) varyHosts(cluster, seed);
   const phases = [
     begin,
     ...(seed >= firstSlowSeed ? [slowDown] : []),
@@ -104,6 +109,8 @@ async function disrupt({ cluster, rules, setup }: Run, troubleMs: number, only: 
     const kind = world.random() / faultShare;
     if (kind >= 1 || host === undefined)
       request(cluster, world.pick(owner ? actions : [promote(setup), world.pick(actions)]));
+    else if (setup.standbyRenewal === true && owner !== undefined && world.chance(0.6))
+      tell(cluster, world.pick(renewalFaults)?.(cluster, owner));
     else if (kind < 0.4) tell(cluster, world.pick(storageFaults)?.(cluster, host));
     else if (kind < 0.7) tell(cluster, owner && (world.chance(0.3) ? outageWithOldCopy : outage)(cluster, owner));
     else if (kind < 0.82) tell(cluster, world.pick(hostFaults)?.(cluster, host));

@@ -64,6 +64,14 @@ async function awaitNone(
   if (difference !== undefined && managers.violation === undefined) managers.report(new Violation(rule, difference));
 }
 
+/**
+ * The age that all standby copies are below at some moment. The cluster's interval pauses no container, so volumes that change together are
+ * copied every 30 seconds, and to each standby at another time.
+ */
+function ageMsMaxOf({ isIntervalOfCluster, sources, copies, intervalMs }: Setup): number {
+  return (isIntervalOfCluster === true && sources.length > 1 && copies > 2 ? 30_000 : intervalMs) + 1000;
+}
+
 function findLack({ cluster, rules, setup }: Run, view: View): string | undefined {
   const nowMs = epochMs + cluster.managers.world.nowMs;
   if (rules.current === undefined) return 'no database runs on the current data';
@@ -74,7 +82,7 @@ function findLack({ cluster, rules, setup }: Run, view: View): string | undefine
     if (record === undefined) return `${source} is not replicated`;
     const { standbys, cleanups, isFenced } = record;
     const fresh = standbys.filter(
-      ({ snapshot }) => snapshot && nowMs - currentAtMsOf(view, source, snapshot) < setup.intervalMs + 1000,
+      ({ snapshot }) => snapshot && nowMs - currentAtMsOf(view, source, snapshot) < ageMsMaxOf(setup),
     );
     if (fresh.length !== setup.copies - 1 || standbys.length > fresh.length)
       return `${fresh.length} of the ${standbys.length} standby copies of ${source} are up to date`;

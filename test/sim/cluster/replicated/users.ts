@@ -26,6 +26,8 @@ export interface Setup {
   readonly hasBackups: boolean;
   /** Whether an app and a read-only proxy, of two replicas each, share the database's first volume. All three then have this update order. */
   readonly sharedOrder?: 'START_FIRST' | 'STOP_FIRST';
+  /** Whether the standbys renew leases, which then have a new cluster's length. */
+  readonly standbyRenewal?: boolean;
 }
 
 export const fenceLeaseMs = 10_000;
@@ -44,7 +46,8 @@ export function createDatabase(setup: Setup): UserAction {
   return async (audience) => {
     await audience.store.update((tx) => {
       const cluster = tx.view.cluster();
-      const settings = { fenceLeaseMs, copyIntervalMs: setup.intervalMs };
+      const lease = setup.standbyRenewal === true ? { standbyRenewal: true } : { fenceLeaseMs };
+      const settings = { ...lease, copyIntervalMs: setup.intervalMs };
       if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { spec: { ...cluster.spec, ...settings } });
     });
     const volumeLabels = setup.isLabelledAtFirst ? labelsOf(setup) : {};

@@ -76,7 +76,7 @@ export function lstatSync(path: string): { ino: number } | undefined {
 }
 
 export function readFileSync(path: string): string {
-  if (path === '/proc/uptime') return (requireProcess().machine.world.nowMs / 1000).toFixed(2);
+  if (path === '/proc/uptime') return (requireProcess().machine.uptimeMs / 1000).toFixed(2);
   return openSync(path).live.toString();
 }
 

@@ -1,21 +1,21 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { askLeader, type Answer } from '../../proto/base/ask-leader.ts';
-import { Reconciler, type Clock } from '../../proto/base/index.ts';
-import type { Lease } from '../../proto/gen/tallship/v1/Lease.ts';
-import type { Client } from '../../proto/rpc/index.ts';
-import { readDeadline, uptimeMs, writeDeadline } from '../runtime/index.ts';
+import { askLeader, type Answer } from '../../../proto/base/ask-leader.ts';
+import { Reconciler } from '../../../proto/base/index.ts';
+import type { Lease } from '../../../proto/gen/tallship/v1/Lease.ts';
+import type { Client } from '../../../proto/rpc/index.ts';
+import { readDeadline, uptimeMs, writeDeadline } from '../../runtime/index.ts';
+import { forgetStandbys, StandbyRenewals, type StandbyRenewalOptions } from './standby-renewals.ts';
 
 type Grantor = Pick<Client<'Dispatcher'>, 'renewLease'>;
 
-export interface FenceOptions {
+export interface FenceOptions extends StandbyRenewalOptions {
   /** The directory for lease files. It must be empty after a reboot, because their deadlines refer to the uptime, which a reboot resets. */
   readonly runDirectory: string;
   /** Returns a client for the leader, or undefined while the agent has no session. */
   readonly leader: () => Grantor | undefined;
   /** Returns a client for each manager. These connections are separate from the session. */
   readonly managerClients: () => readonly Grantor[];
-  readonly clock: Clock;
 }
 
 const requestTimeoutMs = 4000;
@@ -24,9 +24,9 @@ const renewalsPerLeaseMin = 5;
 const retryMs = 500;
 /**
  * With no more than this left on a lease, the agent asks all managers directly, because the lease could expire before the session finds a
- * new leader.
+ * new leader. A lease that standby nodes may renew is always that short, because a standby can fail together with the leader.
  */
-const urgentMs = 6000;
+const urgentMs = 7000;
 const urgentRetryMs = 250;
 /** How long a busy host may take to end a killed container and report its exit. */
 const exitReportMsMax = 15_000;
@@ -34,7 +34,7 @@ const exitReportMsMax = 15_000;
 const killedExitCode = 137;
 
 /**
- * Maintains the lease file of one fenced task, a task that may run only while the leader keeps renewing its lease. The watchdogs of the
+ * Maintains the lease file of one fenced task, a task that may run only while its lease keeps being renewed. The watchdogs of the
  * task's containers read the file, and kill the containers when the lease expires.
  */
 export class Fence {
@@ -42,6 +42,7 @@ export class Fence {
   readonly #taskId: string;
   readonly #options: FenceOptions;
   #renewals: Reconciler | undefined;
+  #standbys: StandbyRenewals | undefined;
   /** When the lease was last renewed after its deadline. */
   #lateRenewalMs = -Infinity;
 
@@ -72,6 +73,7 @@ export class Fence {
   /** Starts renewing the task's lease, and resolves when the leader first grants it. */
   hold(onRefusal: (reason: string) => void): Promise<void> {
     const granted = Promise.withResolvers<void>();
+    this.#standbys = new StandbyRenewals(this.leaseFile, this.#options);
     this.#renewals = new Reconciler({
       reconcile: async (signal) => {
         const durationMs = await this.#renew(signal);
@@ -89,19 +91,22 @@ export class Fence {
   /** Stops renewing. The container runs on until the deadline, which the next agent can extend. */
   leave(): void {
     void this.#renewals?.stop();
+    this.#standbys?.stop();
   }
 
   /** Stops renewing and deletes the lease file, because the task has ended and its containers must not start again. */
   release(): void {
     this.leave();
     rmSync(this.leaseFile, { force: true });
+    forgetStandbys(this.leaseFile);
   }
 
   /** Renews the lease once, and returns its duration in milliseconds. */
   async #renew(signal: AbortSignal): Promise<number> {
     const { response, sentMs } = await this.#request(signal);
-    const { durationMs, refusal } = response;
+    const { durationMs, refusal, standbys } = response;
     signal.throwIfAborted();
+    this.#standbys?.use(standbys);
     if (durationMs <= 0) throw new Error(refusal);
     if (this.#isExpired()) this.#lateRenewalMs = uptimeMs();
     // Count the lease from when the request was sent. The leader counts from a later moment, so a delayed response cannot stretch the
@@ -113,8 +118,10 @@ export class Fence {
   async #request(stopped: AbortSignal): Promise<Answer<Grantor, Lease>> {
     const { managerClients: managers, clock } = this.#options;
     const leader = this.#options.leader();
+    const standbySequence = this.#standbys?.sequence;
+    const request = { taskId: this.#taskId, ...(standbySequence !== undefined && { standbySequence }) };
     const ask = (manager: Grantor, signal: AbortSignal): Promise<Lease> =>
-      manager.renewLease({ taskId: this.#taskId }, { timeoutMs: requestTimeoutMs, signal });
+      manager.renewLease(request, { timeoutMs: requestTimeoutMs, signal });
     const { remainingMs } = this;
     // Ask the managers directly only to renew a lease that is about to expire. The first lease must come through the session with the
     // leader, which a host with a copy of the node's disk does not get.

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { systemClock } from '../../proto/base/index.ts';
-import { uptimeMs, writeDeadline } from '../runtime/index.ts';
+import { createLog, systemClock } from '../../../proto/base/index.ts';
+import { uptimeMs, writeDeadline } from '../../runtime/index.ts';
 import { Fence } from './fence.ts';
 
 for (const [name, remainingMs, hasLapsed] of [
@@ -15,7 +15,14 @@ for (const [name, remainingMs, hasLapsed] of [
     const runDirectory = mkdtempSync(join(tmpdir(), 'ts-fence-'));
     t.after(() => rmSync(runDirectory, { recursive: true }));
     const leader = { renewLease: async () => ({ durationMs: 600_000, refusal: '' }) };
-    const fence = new Fence('t', { runDirectory, leader: () => leader, managerClients: () => [], clock: systemClock });
+    const fence = new Fence('t', {
+      runDirectory,
+      leader: () => leader,
+      managerClients: () => [],
+      renewalPort: { requestRenewal: () => assert.fail() },
+      clock: systemClock,
+      log: createLog({ component: 'test' }),
+    });
     writeDeadline(fence.leaseFile, uptimeMs() + remainingMs);
     await fence.hold(assert.fail);
     fence.leave();
