@@ -1,6 +1,7 @@
 /** Derives from the replication records which jobs must run on the nodes. */
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
+import { holdsCopy, isUnderway } from '../../../proto/model/backups/restore.ts';
 import { hasBadDisk, sicknessOf } from '../../../proto/model/health/conditions.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -32,6 +33,11 @@ function hasUsableDisks(nodeId: string, view: View): boolean {
   return isReady(nodeId, view) && !hasBadDisk(view.get('NODE', nodeId));
 }
 
+/** Whether a failed restore may have left other data in the place of a node's copy, which the node has yet to put back. */
+function awaitsRevert(source: string, nodeId: string, view: View): boolean {
+  return view.list('RESTORE').some((restore) => !isUnderway(restore) && holdsCopy(restore, source, nodeId));
+}
+
 export function cleanupJobsOf(source: string, view: View): Job[] {
   const record = view.get('REPLICATION', source);
   if (record === undefined || view.get('VOLUME', source)?.isUnverified) return [];
@@ -40,6 +46,7 @@ export function cleanupJobsOf(source: string, view: View): Job[] {
   );
   return firstOfEachNode
     .filter(({ nodeId }) => hasUsableDisks(nodeId, view))
+    .filter(({ nodeId }) => !awaitsRevert(source, nodeId, view))
     .map((cleanup) => ({
       key: `${cleanup.action} ${source} ${cleanup.nodeId} ${cleanup.keepAs}`,
       run: (context) => cleanUp(context, source, cleanup),
