@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { eventually } from '../e2e/cluster.ts';
 import { describeLife } from './life.ts';
 import type { Project } from './project.ts';
 import { baseImageOf } from './stand-ins.ts';
@@ -29,6 +30,10 @@ describeLife({
 
   async setUp(project) {
     await query(project, 'CREATE TABLE records (record text PRIMARY KEY)');
+    // Patroni promotes only the replica that it has recorded as synchronous, which it does up to ten seconds after PostgreSQL uses one.
+    await eventually('Patroni can fail over', async () =>
+      /"sync_standby": ?"db-/.test(await project.shell('tsctl compose exec -T etcd etcdctl get /service/main/sync')),
+    );
   },
 
   async write(project, record) {
