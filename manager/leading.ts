@@ -183,11 +183,7 @@ export function startLeading({
       restores,
       submit: (request, actor) => submitDeployment(store, raft, request, actor),
     }),
-    startReplicator({
-      ...common('replicator'),
-      ...replication,
-      tryPlacement,
-    }),
+    startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
     startMover({ ...common('mover'), steps: moveSteps ?? relay.steps(moveProtocol), replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,

@@ -1,6 +1,7 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { compareTaskStates, isWanted, optionsOf, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable } from '../../proto/model/cluster/outage.ts';
+import { explainLastingLease } from '../../proto/model/cluster/standby-renewal.ts';
 import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
 import { hasOtherFault } from '../../proto/model/health/recorded-faults.ts';
 import type { Plan } from './action.ts';
@@ -70,7 +71,9 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
       plan.add({ type: 'evict', taskId: task.id, reason, ...wait });
     return wait !== undefined;
   }
-  const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
+  const reason = holdsLease(task)
+    ? (explainLastingLease(task, findNode) ?? 'its node is unreachable; waiting for its lease to expire')
+    : '';
   if (isWanted(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
   else if (!holdsLease(task) && hasPassed(node === undefined ? nowMs : task.updatedAtMs + orphanAfterMs, context))
     plan.add({ type: 'orphan', taskId: task.id });
@@ -126,7 +129,7 @@ function waitsForUser(task: Task, { service }: Context): boolean {
 
 function explainDelay(task: Task, node: Node, context: Context): string | undefined {
   const { outage, nowMs } = context;
-  if (holdsLease(task)) return "waiting for the task's lease to expire";
+  if (holdsLease(task)) return explainLastingLease(task, context.findNode) ?? "waiting for the task's lease to expire";
   const delayMs = outage.evictionDelayOf(node);
   if (delayMs === 0 || hasPassed(pastTime(task.evictedAtMs ?? nowMs, nowMs) + delayMs, context)) return undefined;
   const cause = (node.status.evictionPosition ?? 0) > 0 ? ' because many nodes went silent at once' : '';

@@ -86,7 +86,7 @@ const settings: readonly Flag<SwarmSpec>[] = [
   ),
   setting(
     '--fence-lease <duration>',
-    'time that a fenced task runs without a renewal; 0 restores the default (default: 8s if standbys renew its lease, or else 30s)',
+    'time that a fenced task runs without a renewal; 0 restores the default (default: 8s with automatic failover and --standby-renewal on, or else 30s)',
     'Dispatcher',
     'FenceLease',
     0,

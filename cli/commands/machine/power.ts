@@ -78,7 +78,7 @@ async function warnOfLostQuorum(io: Io, { group, names, cluster }: VmsInCluster)
   const stopping = managers.flatMap((node) => vmOf(io, group, names, node) ?? []);
   const left = managers.filter((node) => nodeProblem(node) === undefined && !vmOf(io, group, names, node));
   if (stopping.length === 0 || left.length > managers.length / 2) return;
-  const effect = `context "${cluster}" accepts no commands, replaces no tasks and kills fenced ones`;
+  const effect = `context "${cluster}" accepts no commands, replaces no tasks and may kill fenced ones`;
   note(io, `warning: the quorum needs ${stopping.join(', ')}; until \`tsctl machine start\`, ${effect}`);
 }
 

@@ -6,6 +6,7 @@ import { missingNatsServer, noNatsServerCapability } from '../../../proto/rpc/na
 import { requireManagerVersion } from '../../ca/index.ts';
 import { isReachable, type RaftMemberStatus, type RaftStatus } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
+import { requireRevocable } from '../../volumes/recovery/other-writer.ts';
 import { updateEncryption } from '../network/data-path-encryption.ts';
 import { unsentSourcesOf } from './departure.ts';
 import { setAutolock } from './key-settings.ts';
@@ -94,6 +95,8 @@ export function removeNode(tx: Transaction, node: Node, { force }: ObjectChange<
       `the agent on ${name} was stopped, and only that host has the last writes to ${unsent.join(', ')}; start the agent, or give up those writes with --force`,
     );
   }
+  const sources = tx.view.lookup('VOLUME', 'node', node.id).map(({ id }) => id);
+  if (!force) requireRevocable(sources, node.id, tx.view, '--force');
   if (isManager) refuseLostQuorum(tx, node, raft, force);
   tx.remove('NODE', node.id);
 }

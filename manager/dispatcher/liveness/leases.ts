@@ -13,6 +13,7 @@ import {
   outageTimingsOf,
 } from '../../../proto/model/cluster/outage.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
+import { explainLastingLease } from '../../../proto/model/cluster/standby-renewal.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
 import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
@@ -152,7 +153,9 @@ export class Leases {
     if (outdated !== undefined) return `manager ${outdated.description.hostname} needs an upgrade to fence tasks`;
     const holders = [...this.#holders.keys()].flatMap((id) => unfinished(view.get('TASK', id)) ?? []);
     const rival = findLeaseRival(task, holders, view);
-    return rival === undefined ? undefined : `task ${rival.id} may still be running`;
+    return (
+      rival && (explainLastingLease(rival, (id) => view.get('NODE', id)) ?? `task ${rival.id} may still be running`)
+    );
   }
 
   async #record(taskId: string, durationMs: number): Promise<void> {

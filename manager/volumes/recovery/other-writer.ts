@@ -1,12 +1,13 @@
 /** Before a volume's ownership leaves an unreachable node, checks that the node's host is not still running and writing to its copy. */
-import { renewingSetsOf } from '../../../proto/model/cluster/standby-renewal.ts';
+import { describeRenewedTask, isBeyondRevocation } from '../../../proto/model/cluster/standby-renewal.ts';
 import { occupiesNode, type Task } from '../../../proto/model/index.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import { requireHostOff } from '../../../proto/rpc/host-off.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { Transaction, View } from '../../store/index.ts';
+import { storageOf, type Transaction, type View } from '../../store/index.ts';
 import { usesSource } from '../inventory/data-inventory.ts';
 import { isReady } from '../move/state.ts';
+import { wantsFailover } from '../replication/fence.ts';
 
 /** Gives each node's latest flow report. Absent once the user has confirmed that the node's containers are stopped. */
 export type LatestReports = (() => Iterable<NodeReport>) | undefined;
@@ -18,38 +19,43 @@ export function requireOff(nodeId: string, view: View, reports: LatestReports): 
   requireHostOff(node, reports(), (id) => isReady(id, view));
 }
 
-/**
- * Like `requireOff`, but only if a task may still be writing to the node's copy. It also refuses while standby nodes that the leader cannot
- * reach may be keeping such a task alive.
- */
+/** Like `requireOff`, but only if a task may still be writing to the node's copy. It also refuses while a lease cannot be revoked. */
 export function requireNoOtherWriter(source: string, nodeId: string, view: View, reports: LatestReports): void {
-  const writers = writersOf(source, nodeId, view);
-  if (writers.length === 0 || reports === undefined) return;
-  requireOff(nodeId, view, reports);
-  const task = writers.find((one) => isBeyondRevocation(one, view));
-  if (task === undefined) return;
-  const hostname = view.get('NODE', nodeId)?.description.hostname;
-  throw new AppError(
-    'failedPrecondition',
-    `${task.serviceName} may still be running on ${hostname}, because the standby that renews its lease is unreachable too; ` +
-      `start one of the two hosts, or switch ${hostname} off and add --tasks-are-stopped`,
-  );
+  if (reports === undefined) return;
+  if (writersOf(source, nodeId, view).length > 0) requireOff(nodeId, view, reports);
+  requireRevocable([source], nodeId, view, '--tasks-are-stopped');
+}
+
+/** Throws if standby nodes may be keeping a task alive on the node's copy, and the leader cannot stop them. `flag` overrides that. */
+export function requireRevocable(sources: readonly string[], nodeId: string, view: View, flag: string): void {
+  const node = view.get('NODE', nodeId);
+  if (node === undefined || isReady(nodeId, view)) return;
+  const { hostname } = node.description;
+  const refusal = (reason: string, remedy: string): AppError =>
+    new AppError('failedPrecondition', `${reason}; ${remedy}, or switch ${hostname} off and add ${flag}`);
+  const task = sources
+    .flatMap((source) => writersOf(source, nodeId, view))
+    .find((one) => isBeyondRevocation(one, (id) => view.get('NODE', id)));
+  if (task !== undefined) throw refusal(describeRenewedTask(task, hostname), 'start one of the two hosts');
+  // The restored state does not have the tasks that run now.
+  const isUnseen = storageOf(view, node).isOutdated === true && view.cluster()?.spec.standbyRenewal === true;
+  const source = sources.find((one) => isUnseen && wantsFailover(one, view));
+  if (source !== undefined)
+    throw refusal(
+      `${hostname} has not reconnected since the cluster was restored, and a standby may be keeping its tasks on ${source} running`,
+      'run `tsctl cluster reconnect` on that host',
+    );
 }
 
 /** Records the user's word that the tasks on a node's copy have stopped, so that their leases expire without an answer from a standby. */
 export function acceptStopped(tx: Transaction, source: string, nodeId: string): void {
   for (const task of writersOf(source, nodeId, tx.view))
-    if (isBeyondRevocation(task, tx.view)) tx.patch('TASK', task.id, { standbySets: { sets: [] } });
+    if (isBeyondRevocation(task, (id) => tx.view.get('NODE', id)))
+      tx.patch('TASK', task.id, { standbySets: { sets: [] } });
 }
 
 function writersOf(source: string, nodeId: string, view: View): Task[] {
   return view
     .tasksOfNode(nodeId)
     .filter((task) => (occupiesNode(task) || task.status.state === 'ORPHANED') && usesSource(task, source, view));
-}
-
-/** Whether a task's node is unreachable together with a whole set of the standby nodes that renew its lease. A removed node is given up. */
-function isBeyondRevocation(task: Task, view: View): boolean {
-  if (view.get('NODE', task.nodeId) === undefined || isReady(task.nodeId, view)) return false;
-  return renewingSetsOf(task).some((nodeIds) => !nodeIds.some((id) => isReady(id, view)));
 }

@@ -52,8 +52,8 @@ export interface ClusterSpecInput {
    */
   'massEvictionIntervalMs'?: (number | string | Long);
   /**
-   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task whose lease standby nodes may renew, and
-   * otherwise 30000.
+   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task with automatic failover under
+   * `standby_renewal`, and otherwise 30000.
    */
   'fenceLeaseMs'?: (number | string | Long);
   /**
@@ -155,8 +155,8 @@ export interface ClusterSpec {
    */
   'massEvictionIntervalMs'?: (number);
   /**
-   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task whose lease standby nodes may renew, and
-   * otherwise 30000.
+   * How long a fenced task runs without a renewal of its lease. When absent, it is 8000 for a task with automatic failover under
+   * `standby_renewal`, and otherwise 30000.
    */
   'fenceLeaseMs'?: (number);
   /**

@@ -10,6 +10,9 @@ import type { Setup } from './users.ts';
 
 installMachine();
 const { forgetVolume } = await import('../../../../manager/api/data/volumes.ts');
+const { removeNode } = await import('../../../../manager/api/cluster/change-node.ts');
+const { markRestored } = await import('../../../../manager/volumes/index.ts');
+const { explainLastingLease } = await import('../../../../proto/model/cluster/standby-renewal.ts');
 const { formatCapabilities } = await import('../../../../proto/model/cluster/format-version.ts');
 const { holdsLease, leaseMsOf } = await import('../../../../proto/model/cluster/outage.ts');
 const { request } = await import('../chaos.ts');
@@ -146,8 +149,11 @@ it('a database outlasts the loss of the leader together with its standby, and pa
 
 it('a database outlasts a lease for which its node counts as down, although it reaches the leader', async () => {
   const scene = await Scene.start();
+  scene.owner.cutFromManagers(true);
+  await scene.wait(5000);
   scene.owner.inAgent(({ node }) => node.session.stop());
-  await scene.wait(12_000);
+  scene.owner.cutFromManagers(false);
+  await scene.wait(10_000);
   assert.deepEqual([scene.view.get('NODE', scene.owner.nodeId)?.status.state, scene.first.isRunning], ['DOWN', true]);
 });
 
@@ -306,21 +312,49 @@ it('the data of an owner that is lost with its standby is given up only on the w
   assert.ok(!scene.view.list('TASK').some(holdsLease));
 });
 
-it('the lease of a removed owner ends without its lost standby', async () => {
+it('an owner that is lost with its standby is removed only by force, which ends its lease', async () => {
   const scene = await Scene.start();
   for (const host of [scene.owner, scene.standby]) host.powerOff();
   await scene.wait(30_000);
-  assert.ok(holdsLease(scene.firstTask));
-  assert.equal(await scene.act(({ store }) => store.update((tx) => tx.remove('NODE', scene.owner.nodeId))), '');
+  const remove = (force: boolean) =>
+    scene.act(({ store, raft }) =>
+      store.update((tx) => {
+        const node = tx.get('NODE', scene.owner.nodeId) ?? assert.fail();
+        removeNode(tx, node, { action: 'DELETE', kind: 'NODE', object: node, force }, raft);
+      }),
+    );
+  const advice = explainLastingLease(scene.firstTask, (id) => scene.view.get('NODE', id)) ?? '';
+  assert.ok(advice.endsWith(`run \`tsctl node rm --force ${scene.owner.nodeId}\``), advice);
+  assert.match(await remove(false), /^db may still be running on h\d, .* add --force$/);
+  assert.equal(await remove(true), '');
   await scene.wait(2000);
   assert.ok(!scene.view.list('TASK').some(holdsLease));
+});
+
+it('a restored cluster, which lacks the task, gives up the copy of an owner that has not reconnected only on request', async () => {
+  const scene = await Scene.start();
+  scene.owner.cutFromManagers(true);
+  await scene.wait(5000);
+  await scene.act(({ store }) =>
+    store.update((tx) => {
+      tx.remove('TASK', scene.first.task.id);
+      markRestored(tx);
+    }),
+  );
+  await scene.wait(30_000);
+  const request = { source: 'data', node: scene.owner.nodeId };
+  assert.ok(scene.first.isRunning);
+  assert.match(
+    await scene.act(({ store }) => forgetVolume(store, request, 'user', () => [])),
+    /^h\d has not reconnected since the cluster was restored, .* add --tasks-are-stopped$/,
+  );
 });
 
 it('a standby is not promoted under a lease that it renews for a task of which the managers know nothing', async () => {
   const scene = await Scene.start();
   scene.owner.cutFromManagers(true);
   await scene.wait(5000);
-  // A cluster snapshot has no tasks.
+  // `cluster recover` on a manager that lags behind can lose the task.
   await scene.act(({ store }) => store.update((tx) => tx.remove('TASK', scene.first.task.id)));
   await scene.wait(30_000);
   assert.ok(scene.hasFailedOver);
