@@ -3,19 +3,21 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { visit } from '../e2e/reboots/traffic.ts';
 import { SystemdHosts } from '../e2e/systemd-hosts.ts';
+import { countOption } from './comparison.ts';
 import { faults, type Fault } from './survival/faults.ts';
 import { Gallery, roles, type Target } from './survival/gallery.ts';
 import { patroniOutageSeconds } from './survival/patroni.ts';
+import { strain } from './survival/strain.ts';
 import { Visitors, type Experience } from './survival/visitors.ts';
 
-export const parts: readonly string[] = [...Object.keys(faults), 'patroni'];
-export const options: readonly string[] = ['host', 'rate'];
+export const parts: readonly string[] = [...Object.keys(faults), 'strain', 'patroni'];
+export const options: readonly string[] = ['host', 'rate', 'minutes'];
 
 const rates = ['light', 'heavy'] as const;
 const oldPicture = 1;
 /** Long enough for the copies to adapt to the rate of writing. */
 const leadMs = { light: 10_000, heavy: 40_000 };
-/** A fault outlasts the default lease, and then ends once visitors have had no error for `calmMs`. */
+/** A fault outlasts the wait for a disk that hangs, and then ends once visitors have had no error for `calmMs`. */
 const faultMs = { min: 45_000, max: 150_000 };
 const calmMs = 10_000;
 const bootSeconds = 30;
@@ -68,7 +70,9 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
         chosen(given, 'host', roles).map((role) => ({ name, fault, rate, role })),
       ),
     );
-  assert.ok(trials.length > 0 || given.size === 0, 'host and rate apply to the faults, but only patroni is selected');
+  assert.ok(trials.length > 0 || !(given.has('host') || given.has('rate')), 'host and rate apply only to the faults');
+  assert.ok(wanted.includes('strain') || !given.has('minutes'), 'minutes applies only to strain');
+  const minutes = countOption(given, 'minutes', 60);
   process.env['HOSTS_BOOT_SECONDS'] = String(bootSeconds);
   const hosts = new SystemdHosts('survival', 3);
   const gallery = new Gallery(hosts);
@@ -89,6 +93,11 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
       console.log(
         `${name}, host of ${role}, ${rate}: ${errors}; lost ${lostRowSeconds} s of rows and ${lostFileSeconds} s of files`,
       );
+    }
+    if (wanted.includes('strain')) {
+      const visitors = new Visitors(hosts.home, oldPicture);
+      await strain(hosts, gallery, minutes).finally(() => visitors.stop());
+      await gallery.settle();
     }
     if (!wanted.includes('patroni')) return;
     const peerSeconds = await patroniOutageSeconds(hosts);

@@ -9,7 +9,7 @@ export interface Fault {
 }
 
 /** Drops packets between hosts on their switch, so the load balancer still reaches every host. */
-function dropping(match: (target: Target) => readonly string[]): Fault {
+export function dropping(match: (target: Target) => readonly string[]): Fault {
   const chain = 'chain forward { type filter hook forward priority 0;';
   return {
     begin: (hosts, target) => {
@@ -25,6 +25,11 @@ function onDisk(command: string): Fault['begin'] {
   return (hosts, { host }) => hosts.on(host, `findmnt -no SOURCE / | grep -q ^/dev/loop; ${command} /`);
 }
 
+export const hangingDisk: Fault = {
+  begin: onDisk('fsfreeze --freeze'),
+  end: (hosts, { host }) => hosts.on(host, 'fsfreeze --unfreeze /'),
+};
+
 export const faults: Readonly<Record<string, Fault>> = {
   'power-cut': { begin: (hosts, { host }) => hosts.cutPower(host), end: (hosts, { host }) => hosts.powerOn(host) },
   partition: dropping(({ host }) => [`iifname ${host}-0`, `oifname ${host}-0`]),
@@ -32,10 +37,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     `iifname ${host}-0 oifname ${peer}-0 ip protocol udp`,
     `iifname ${peer}-0 oifname ${host}-0 ip protocol udp`,
   ]),
-  'hanging-disk': {
-    begin: onDisk('fsfreeze --freeze'),
-    end: (hosts, { host }) => hosts.on(host, 'fsfreeze --unfreeze /'),
-  },
+  'hanging-disk': hangingDisk,
   'read-only-disk': {
     // `abort` does what errors=remount-ro does after an error.
     begin: onDisk('mount -o remount,abort'),

@@ -4,6 +4,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageRecipe } from '../../../deploy/stacks/make-image.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import type { Task } from '../../../proto/model/index.ts';
 import { baseImageOf, publish } from '../../apps/stand-ins.ts';
 import { eventually, type Node } from '../../e2e/cluster.ts';
 import { nginxImage } from '../../e2e/compose-project/images.ts';
@@ -68,8 +69,7 @@ export class Gallery {
 
   /** Moves the volumes so that a host has the role. The app never shares a host with the leader or the database. */
   async arrange(role: Role): Promise<Target> {
-    const nodes = await this.#list<Node>('node ls');
-    const leader = nodes.find(({ manager }) => manager?.leader)?.description.hostname ?? assert.fail('no leader');
+    const leader = await this.leader();
     const owners = new Map((await this.#volumes()).map(({ source: name, hostname }) => [name, hostname]));
     const followers = this.#hosts.names.filter((name) => name !== leader);
     const [one = '', app = ''] = followers[0] === owners.get('gallery_uploads') ? followers.toReversed() : followers;
@@ -79,6 +79,23 @@ export class Gallery {
     await this.settle();
     if (role === 'neither') return { host: app, peer: database };
     return { host: role === 'leader' ? leader : database, peer: app };
+  }
+
+  async leader(): Promise<string> {
+    const nodes = await this.#list<Node>('node ls');
+    return nodes.find(({ manager }) => manager?.leader)?.description.hostname ?? assert.fail('no leader');
+  }
+
+  /** Waits until the database runs. */
+  async databaseTaskId(): Promise<string> {
+    let taskId: string | undefined;
+    const isRunning = async (): Promise<boolean> => {
+      const tasks = await this.#list<Task>('service ps gallery_db');
+      taskId = tasks.find(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING')?.id;
+      return taskId !== undefined;
+    };
+    await eventually('the database runs', isRunning, settleMsMax);
+    return taskId ?? '';
   }
 
   /** Lets pgbench write as fast as it can, until `stopLoad` or the end of the database's container. */
