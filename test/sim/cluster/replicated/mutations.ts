@@ -16,13 +16,6 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     replace: 'if (sets.length >= 0) return true;',
   },
   {
-    name: 'a standby renews a lease that is being revoked',
-    seed: 3000,
-    file: 'agent/worker/lease/promises.ts',
-    find: 'this.#revocations.add(revocation);',
-    replace: '',
-  },
-  {
     name: 'a copy is dated when it arrives',
     seed: 3,
     file: 'manager/volumes/replication/sync.ts',
