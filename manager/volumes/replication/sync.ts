@@ -2,7 +2,7 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { hasBadDisk, hasBadPool } from '../../../proto/model/health/conditions.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
-import type { Replication } from '../../../proto/model/index.ts';
+import { isEqual, type Replication } from '../../../proto/model/index.ts';
 import {
   commonSnapshot,
   type ReplicaState,
@@ -82,7 +82,8 @@ export class PauseNeeded extends OwnerError {
 /** Shared by the jobs that copy from the same volumes, so that none prunes a snapshot that another is sending. */
 export class Transfers {
   readonly lock = new KeyedLock();
-  readonly inFlight = new Set<CopyResult['snapshots']>();
+  /** The snapshots that are being sent, with the time at which the volumes had that content. */
+  readonly inFlight = new Map<CopyResult['snapshots'], number>();
   /** How many transfers in a row were refused, by volume and receiving node. */
   readonly refusals = new Map<string, number>();
 }
@@ -235,10 +236,19 @@ class Round {
     const { snapshots = {}, needsFreeze } = await runStep(context, this.#ownerId, step);
     if (needsFreeze === true) throw new PauseNeeded();
     // Only a new snapshot shows that a pool works although its test fails. A pool that has stopped committing may hide changes.
-    if (hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !Object.values(snapshots).includes(id))
+    const isInDoubt =
+      hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !Object.values(snapshots).includes(id);
+    const currentAtMs = isInDoubt ? this.#sharedAtMs(snapshots, target) : takenAtMs;
+    if (currentAtMs === undefined)
       throw new AppError('failedPrecondition', `the pool of ${hostnameOf(this.#start, this.#ownerId)} fails its test`);
-    this.#transfers.inFlight.add(snapshots);
-    return { owner, takenAtMs, snapshots };
+    this.#transfers.inFlight.set(snapshots, currentAtMs);
+    return { owner, takenAtMs: currentAtMs, snapshots };
+  }
+
+  /** The time of snapshots that the target lacks, if another standby's round has taken them and is still sending them. */
+  #sharedAtMs(snapshots: CopyResult['snapshots'], target: Inspection): number | undefined {
+    if (Object.entries(snapshots).every(([source, id]) => target.of(source).snapshots.includes(id))) return undefined;
+    return this.#transfers.inFlight.entries().find(([other]) => isEqual(other, snapshots))?.[1];
   }
 
   async #checkOwner(records: readonly Replication[], owner: Inspection, target: Inspection): Promise<void> {
@@ -348,7 +358,7 @@ class Round {
     };
     const onOwner = ({ id, standbys }: Replication): (string | undefined)[] => [
       ...standbys.map(({ snapshot }) => snapshot?.id),
-      ...[snapshots, ...this.#transfers.inFlight].map((sent) => sent[id]),
+      ...[snapshots, ...this.#transfers.inFlight.keys()].map((sent) => sent[id]),
     ];
     // Always keep the new snapshot on the target, because a store write that seemed to fail may still be committed.
     const onTarget = (record: Replication): (string | undefined)[] | undefined => {
