@@ -108,8 +108,22 @@ export function fenceAssignment(tx: Transaction, task: Task): boolean {
   // is marked as fenced.
   for (const source of sources) if (view.get('REPLICATION', source) !== undefined) tx.touch('VOLUME', source);
   return sources.some(
-    (source) => view.get('REPLICATION', source)?.isFenced || (wantsFailover(source, view) && hasEnoughManagers(view)),
+    (source) =>
+      view.get('REPLICATION', source)?.isFenced ||
+      (wantsFailover(source, view) && hasEnoughManagers(view)) ||
+      isLeasedOnStaleCopy(source, view),
   );
+}
+
+/**
+ * Whether a fenced task may still run on a copy that a restore or a user has replaced. A new task then needs a lease even without automatic
+ * failover, because only a request for a lease waits for that task's end.
+ */
+function isLeasedOnStaleCopy(source: string, view: View): boolean {
+  const stale = view.get('VOLUME', source)?.copies.filter(({ state }) => state === 'COPY_STALE') ?? [];
+  return stale
+    .flatMap(({ nodeId }) => view.tasksOfNode(nodeId))
+    .some((task) => holdsLease(task) && task.storage?.isFenced === true && sourcesOf(task, view).includes(source));
 }
 
 function writersOf(group: Group, source: string): Task[] {
