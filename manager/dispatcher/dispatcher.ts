@@ -468,7 +468,9 @@ export class Dispatcher implements Running {
     const { nodeId } = session;
     this.#liveness.heard(nodeId, this.#options.clock.now());
     this.#claims.noteMessage(session, message);
-    if (message.reports.length > 0) this.#statusWriter.add(nodeId, message.reports);
+    // A newer session reports every task again, and a late report of this one could displace a final status that is yet to be stored.
+    const isReplaced = (this.#sessions.get(nodeId) ?? session) !== session;
+    if (message.reports.length > 0 && !isReplaced) this.#statusWriter.add(nodeId, message.reports);
     if (message.content !== undefined && this.#sessions.get(nodeId) === session) {
       this.#content.report(nodeId, message.content);
     }

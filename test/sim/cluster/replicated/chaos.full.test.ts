@@ -18,7 +18,10 @@ describe('replicated volumes in simulated worlds with slow disks', () => {
 });
 
 describe('replicated volumes in simulated worlds whose standbys renew leases', () => {
-  for (let seed = 3001; seed <= 3010; seed += 1) {
+  // In world 3006, two standbys ask for the same snapshot of a pool that fails only its test. In world 3014, a user turns the
+  // failover off and restores the volume elsewhere, while its owner is cut off. In world 3078, a report arrives after its session was
+  // replaced.
+  for (const seed of [...Array.from({ length: 15 }, (_, at) => 3001 + at), 3078]) {
     it(`are never in use on two copies (world ${seed})`, async () => {
       const { violation } = await runReplicatedChaos({ seed });
       const replay = `replay it with: npm run sim -- --world replicated --seed ${seed} --trace`;
