@@ -28,11 +28,11 @@ const events: Readonly<Record<string, Event>> = {
 export async function strain(hosts: SystemdHosts, gallery: Gallery, minutes: number): Promise<void> {
   const [host = assert.fail('no hosts')] = hosts.names;
   const loss = dropping(() => ['iifname "vm*" oifname "vm*" numgen random mod 10 0']);
+  let [taskId, count, kills] = [await gallery.databaseTaskId(), 0, 0];
+  await loss.begin(hosts, { host, peer: host });
   const loops = Array.from({ length: availableParallelism() * loopsPerCore }, () =>
     spawn('timeout', [`${minutes + 10}m`, 'sh', '-c', 'while :; do :; done'], { stdio: 'ignore' }),
   );
-  let [taskId, count, kills] = [await gallery.databaseTaskId(), 0, 0];
-  await loss.begin(hosts, { host, peer: host });
   try {
     const turns = hosts.names.flatMap((name) => Object.entries(events).map((event) => [name, ...event] as const));
     for (const endMs = Date.now() + minutes * 60_000; Date.now() < endMs; count++) {
