@@ -129,7 +129,7 @@ function waitsForUser(task: Task, { service }: Context): boolean {
 
 function explainDelay(task: Task, node: Node, context: Context): string | undefined {
   const { outage, nowMs } = context;
-  if (holdsLease(task)) return explainLastingLease(task, context.findNode) ?? "waiting for the task's lease to expire";
+  if (holdsLease(task)) return "waiting for the task's lease to expire";
   const delayMs = outage.evictionDelayOf(node);
   if (delayMs === 0 || hasPassed(pastTime(task.evictedAtMs ?? nowMs, nowMs) + delayMs, context)) return undefined;
   const cause = (node.status.evictionPosition ?? 0) > 0 ? ' because many nodes went silent at once' : '';

@@ -10,6 +10,7 @@ import { lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { entryOn, isFoundPath, localSource } from '../../volumes/inventory/node-inventory.ts';
 import { partsForVolume } from '../../store/index.ts';
+import { explainUnrevocable } from '../../volumes/recovery/other-writer.ts';
 import { canHandOver, groupOf } from '../../volumes/replication/group.ts';
 import { nameOf } from '../check.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
@@ -43,7 +44,36 @@ function whileUnavailable(place: Place, present: Present): readonly Advice[] {
   const node = present.view.get('NODE', place.nodeId);
   if (node?.status.state === 'READY') return whileOwnerIsSick(place, present) ?? whileClosed(place, node, present);
   const manual = node === undefined ? 'join it again' : 'bring it back';
-  return unlessAlive(place.nodeId, present, listCopies, () => waysWithoutNode(place, present, manual));
+  const ways = (): Advice[] => withHostOff(place, present, waysWithoutNode(place, present, manual));
+  return unlessAlive(place.nodeId, present, listCopies, ways);
+}
+
+/** The flag with which each command that gives up a node's copy is told that the node's host is off. */
+const hostOffFlags: Readonly<Record<string, string>> = {
+  'backup restore': '--tasks-are-stopped',
+  'volume adopt': '--tasks-are-stopped',
+  'volume forget': '--tasks-are-stopped',
+  'node rm': '--force',
+};
+
+/** Completes the ways to give up a copy, if standby nodes may be keeping a task alive on it. */
+function withHostOff(
+  { source, nodeId }: Pick<Place, 'source' | 'nodeId'>,
+  { view }: Present,
+  ways: Advice[],
+): Advice[] {
+  const { reason, hostname } = { ...explainUnrevocable([source], nodeId, view) };
+  if (reason === undefined) return ways;
+  return ways.map(({ remedy, ...way }, at) => {
+    const flag = hostOffFlags[remedy.kind];
+    return {
+      ...way,
+      remedy: flag === undefined ? remedy : { ...remedy, args: [flag, ...remedy.args] },
+      ...(at === 0 && {
+        caveats: [...(way.caveats ?? []), `${reason}, so switch ${hostname} off before you give it up`],
+      }),
+    };
+  });
 }
 
 /** The remedies for a replicated volume that its sick owner cannot use. Undefined unless a standby copy could take over. */
@@ -158,7 +188,9 @@ export const dataRemedies: Remedies = {
       { remedy: suggest('node rm', silent), purpose: 'if it is lost, remove it' },
       holder === '' ? forget(source, silent, 'give up its copy') : adopt(source, holder, 'use the known copy'),
     ];
-    return node === undefined ? ways() : unlessAlive(node.id, present, listWaiting(present), ways);
+    if (node === undefined) return ways();
+    const place = { source, nodeId: node.id };
+    return unlessAlive(node.id, present, listWaiting(present), () => withHostOff(place, present, ways()));
   },
   'data-superseded': ({ params: { source, hostname } }) => [
     { remedy: listCopies, manual: 'bring back or join the node with the newer copy' },

@@ -26,25 +26,33 @@ export function requireNoOtherWriter(source: string, nodeId: string, view: View,
   requireRevocable([source], nodeId, view, '--tasks-are-stopped');
 }
 
-/** Throws if standby nodes may be keeping a task alive on the node's copy, and the leader cannot stop them. `flag` overrides that. */
+/** Throws if `explainUnrevocable` gives a reason. The error names `flag` as the way to override it. */
 export function requireRevocable(sources: readonly string[], nodeId: string, view: View, flag: string): void {
+  const { reason, remedy, hostname } = { ...explainUnrevocable(sources, nodeId, view) };
+  if (reason !== undefined)
+    throw new AppError('failedPrecondition', `${reason}; ${remedy}, or switch ${hostname} off and add ${flag}`);
+}
+
+/** Why standby nodes may be keeping a task alive on the node's copy, where the leader cannot stop them. Undefined if they cannot. */
+export function explainUnrevocable(
+  sources: readonly string[],
+  nodeId: string,
+  view: View,
+): Record<'reason' | 'remedy' | 'hostname', string> | undefined {
   const node = view.get('NODE', nodeId);
-  if (node === undefined || isReady(nodeId, view)) return;
+  if (node === undefined || isReady(nodeId, view)) return undefined;
   const { hostname } = node.description;
-  const refusal = (reason: string, remedy: string): AppError =>
-    new AppError('failedPrecondition', `${reason}; ${remedy}, or switch ${hostname} off and add ${flag}`);
   const task = sources
     .flatMap((source) => writersOf(source, nodeId, view))
     .find((one) => isBeyondRevocation(one, (id) => view.get('NODE', id)));
-  if (task !== undefined) throw refusal(describeRenewedTask(task, hostname), 'start one of the two hosts');
+  if (task !== undefined)
+    return { reason: describeRenewedTask(task, hostname), remedy: 'start one of the two hosts', hostname };
   // The restored state does not have the tasks that run now.
   const isUnseen = storageOf(view, node).isOutdated === true && view.cluster()?.spec.standbyRenewal === true;
   const source = sources.find((one) => isUnseen && wantsFailover(one, view));
-  if (source !== undefined)
-    throw refusal(
-      `${hostname} has not reconnected since the cluster was restored, and a standby may be keeping its tasks on ${source} running`,
-      'run `tsctl cluster reconnect` on that host',
-    );
+  if (source === undefined) return undefined;
+  const reason = `${hostname} has not reconnected since the cluster was restored, and a standby may be keeping its tasks on ${source} running`;
+  return { reason, remedy: 'run `tsctl cluster reconnect` on that host', hostname };
 }
 
 /** Records the user's word that the tasks on a node's copy have stopped, so that their leases expire without an answer from a standby. */
