@@ -2,7 +2,7 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { hasBadDisk, hasBadPool } from '../../../proto/model/health/conditions.ts';
 import { describeFault } from '../../../proto/model/health/faults/fault.ts';
-import { isEqual, type Replication } from '../../../proto/model/index.ts';
+import type { Replication } from '../../../proto/model/index.ts';
 import {
   commonSnapshot,
   type ReplicaState,
@@ -82,8 +82,7 @@ export class PauseNeeded extends OwnerError {
 /** Shared by the jobs that copy from the same volumes, so that none prunes a snapshot that another is sending. */
 export class Transfers {
   readonly lock = new KeyedLock();
-  /** The snapshots that are being sent, with the time at which the volumes had that content. */
-  readonly inFlight = new Map<CopyResult['snapshots'], number>();
+  readonly inFlight = new Set<CopyResult['snapshots']>();
   /** How many transfers in a row were refused, by volume and receiving node. */
   readonly refusals = new Map<string, number>();
 }
@@ -236,19 +235,14 @@ class Round {
     const { snapshots = {}, needsFreeze } = await runStep(context, this.#ownerId, step);
     if (needsFreeze === true) throw new PauseNeeded();
     // Only a new snapshot shows that a pool works although its test fails. A pool that has stopped committing may hide changes.
-    const isInDoubt =
-      hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !Object.values(snapshots).includes(id);
-    const currentAtMs = isInDoubt ? this.#sharedAtMs(snapshots, target) : takenAtMs;
-    if (currentAtMs === undefined)
+    const ids = Object.values(snapshots);
+    const isInDoubt = hasBadPool(context.store.view().get('NODE', this.#ownerId)) && !ids.includes(id);
+    if (isInDoubt && sources.every((source) => target.of(source).snapshots.includes(snapshots[source] ?? '')))
       throw new AppError('failedPrecondition', `the pool of ${hostnameOf(this.#start, this.#ownerId)} fails its test`);
-    this.#transfers.inFlight.set(snapshots, currentAtMs);
+    this.#transfers.inFlight.add(snapshots);
+    // An earlier snapshot that the target lacks is still worth sending, but counts only for the time at which it was taken.
+    const currentAtMs = isInDoubt ? Math.min(takenAtMs, Math.max(...ids.map(createdAtMsOf))) : takenAtMs;
     return { owner, takenAtMs: currentAtMs, snapshots };
-  }
-
-  /** The time of snapshots that the target lacks, if another standby's round has taken them and is still sending them. */
-  #sharedAtMs(snapshots: CopyResult['snapshots'], target: Inspection): number | undefined {
-    if (Object.entries(snapshots).every(([source, id]) => target.of(source).snapshots.includes(id))) return undefined;
-    return this.#transfers.inFlight.entries().find(([other]) => isEqual(other, snapshots))?.[1];
   }
 
   async #checkOwner(records: readonly Replication[], owner: Inspection, target: Inspection): Promise<void> {
@@ -358,7 +352,7 @@ class Round {
     };
     const onOwner = ({ id, standbys }: Replication): (string | undefined)[] => [
       ...standbys.map(({ snapshot }) => snapshot?.id),
-      ...[snapshots, ...this.#transfers.inFlight.keys()].map((sent) => sent[id]),
+      ...[snapshots, ...this.#transfers.inFlight].map((sent) => sent[id]),
     ];
     // Always keep the new snapshot on the target, because a store write that seemed to fail may still be committed.
     const onTarget = (record: Replication): (string | undefined)[] | undefined => {
