@@ -56,7 +56,7 @@ const hostOffFlags: Readonly<Record<string, string>> = {
   'node rm': '--force',
 };
 
-/** Completes the ways to give up a copy, if standby nodes may be keeping a task alive on it. */
+/** Adds the flag that confirms that a host is off, and a warning to switch it off, if standby nodes may be keeping its task alive. */
 function withHostOff(
   { source, nodeId }: Pick<Place, 'source' | 'nodeId'>,
   { view }: Present,

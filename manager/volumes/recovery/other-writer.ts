@@ -33,7 +33,7 @@ export function requireRevocable(sources: readonly string[], nodeId: string, vie
     throw new AppError('failedPrecondition', `${reason}; ${remedy}, or switch ${hostname} off and add ${flag}`);
 }
 
-/** Why standby nodes may be keeping a task alive on the node's copy, where the leader cannot stop them. Undefined if they cannot. */
+/** Why standby nodes may be keeping a task alive on the node's copy, where the leader cannot stop them. Undefined if none can be doing so. */
 export function explainUnrevocable(
   sources: readonly string[],
   nodeId: string,

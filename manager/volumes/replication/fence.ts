@@ -44,6 +44,11 @@ function keepsFence(source: string, view: View): boolean {
   return wantsFailover(source, view) && view.managers().length >= managersMin;
 }
 
+/** Whether a volume's fenced tasks must stay fenced. */
+function needsFence(source: string, view: View): boolean {
+  return keepsFence(source, view) || isLeasedOnStaleCopy(source, view);
+}
+
 /** The volumes and directories that a task can write to, including those that it gets through `volumes_from`. */
 function sourcesOf(task: Task, view: View): string[] {
   const { container } = task.spec;
@@ -161,13 +166,13 @@ export function awaitsFence(group: Group, source: string): boolean {
   const { view } = group;
   const writers = writersOf(group, source).filter((task) => isReplaceable(task, view));
   if (keepsFence(source, view)) return hasEnoughManagers(view) && !writers.every((task) => hasWantedFence(task, view));
-  return writers.some((task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => keepsFence(one, view)));
+  return writers.some((task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => needsFence(one, view)));
 }
 
 /** Replaces the fenced tasks of a volume that cannot fail over any more with unfenced ones, so that they survive a loss of quorum. */
 export function releaseFence(tx: Transaction, source: string): void {
   const { view } = tx;
-  const isNeeded = (one: string): boolean => keepsFence(one, view) || view.get('REPLICATION', one)?.isFenced === true;
+  const isNeeded = (one: string): boolean => needsFence(one, view) || view.get('REPLICATION', one)?.isFenced === true;
   if (isNeeded(source)) return;
   const fenced = view
     .tasksOfNode(view.get('VOLUME', source)?.ownerNodeId ?? '')

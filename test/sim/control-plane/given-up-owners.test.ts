@@ -1,4 +1,4 @@
-/** An owner and its standby are lost together, so nothing can revoke a lease that the standby may be renewing. */
+/** A user gives up the copy of an unreachable owner, whose task may still hold a lease. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attachCli } from './cli-cluster.ts';
@@ -22,4 +22,28 @@ test('the advice for data that is lost with its standby says to switch the host 
   assert.equal(code, 0, err);
   await cluster.wait(10);
   assert.deepEqual(cluster.nodesOf('db'), [3]);
+});
+
+test('a task without automatic failover waits once for the lease on the copy that a user has replaced', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const cli = await attachCli(cluster.sim);
+  t.after(() => cli.stop());
+  cluster.agent(1).cut(true);
+  await cluster.wait(6);
+  await cluster.label({ 'tallship.copies': '2', 'tallship.failover': 'manual' });
+  const { code, err } = await cli.tsctl('volume forget --tasks-are-stopped data node1');
+  assert.equal(code, 0, err);
+  await cluster.deploy('app', [{ source: 'data' }]);
+  await cluster.wait(5);
+  const waiting = cluster.sim.store
+    .view()
+    .list('TASK')
+    .filter(({ desiredState }) => desiredState === 'RUNNING');
+  assert.deepEqual([cluster.nodesOf('db'), cluster.nodesOf('app')], [[1], []]);
+  assert.deepEqual(
+    waiting.map(({ leaving, status }) => [leaving, /may still be running/.test(status.error)]),
+    [[false, true]],
+  );
+  await cluster.wait(40);
+  assert.match(cluster.nodesOf('app').join(), /^[23]$/);
 });
