@@ -41,6 +41,8 @@ export function arbitraryMessage(name: string): fc.Arbitrary<object> {
   const entries = fields.map((each) => {
     // The codec lists each port of a range.
     if (name === 'PublishedPort' && each.name === 'count') return [each.name, fc.integer({ min: 2, max: 4 })];
+    // The managers store no lease of 0, which in a request asks for the default.
+    if (each.name === 'fenceLeaseMs') return [each.name, fc.integer({ min: 1 })];
     const mapValue = maps.find((map) => map.name === each.typeName)?.field[1];
     if (mapValue !== undefined) return [each.name, fc.dictionary(text, arbitraryValue(mapValue), { maxKeys: 2 })];
     return [
