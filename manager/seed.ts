@@ -48,6 +48,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
         releaseWatchMs: releaseWatchMsDefault,
         networkLayout: networkLayoutDefault,
         standbyRenewal: true,
+        dataPathDetours: true,
         ...(init.spec as ClusterSpecInput),
       },
       rootKey: init.rootKey,

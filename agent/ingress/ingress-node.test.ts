@@ -26,6 +26,7 @@ function networkWith(namespace: string): IngressNodeOptions['network'] {
       nodeId: 'own',
       nodes: [],
       deadLinks: noDeadLinks,
+      detours: [],
       sandboxes: new Map(),
       changes: { state: new Notifier(), cluster: new Notifier() },
     },

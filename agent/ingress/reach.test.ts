@@ -23,6 +23,8 @@ interface Scene {
   /** The other hosts. The default is 2 and 3. */
   readonly peers?: readonly number[];
   readonly dead: readonly number[];
+  /** The hosts behind dead links that a detour reaches. */
+  readonly detoured?: readonly number[];
   /** Whether the leader has declared the hosts behind the dead links down. */
   readonly areDown?: boolean;
   /** Services whose container on host 1 has ended, or is losing its lease. */
@@ -56,6 +58,7 @@ function verdictOn(scene: Scene): 'fit' | 'lacks a service' | 'serves no site' {
   const running = endpoints.filter(({ nodeId, serviceId }) => nodeId === 'node1' && !ended.includes(serviceId));
   const model = {
     deadLinks,
+    detours: (scene.detoured ?? []).map((host) => ({ nodeId: `node${host}`, encrypted: false, viaId: 'node3' })),
     states: new Map([['net1', index]]),
     sandboxes: new Map(
       running.map(({ id, serviceId }) => [serviceId, sandboxWith({ endpointId: id, networkId: 'net1' })]),
@@ -91,6 +94,7 @@ const scenes: readonly [string, Scene, ReturnType<typeof verdictOn>][] = [
   ['the only host of a cluster', { tasks: { web: [1] }, peers: [], dead: [] }, 'fit'],
   ['a dead link to nothing that is needed', { ...shop, dead: [3] }, 'fit'],
   ['a dead link to one of two replicas', { ...shop, tasks: { web: [1], db: [2, 3] }, dead: [2] }, 'fit'],
+  ['a detour to the database', { ...shop, dead: [2], detoured: [2] }, 'fit'],
   ['a dead link to the database', { ...shop, dead: [2] }, 'lacks a service'],
   [
     'a dead link to the database behind an API',

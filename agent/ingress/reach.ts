@@ -4,10 +4,10 @@ import type { IngressServer } from '../../proto/gen/tallship/v1/IngressServer.ts
 import type { IngressService } from '../../proto/gen/tallship/v1/IngressService.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { serviceIdOfBackend } from '../../proto/model/routes/ingress-nodes.ts';
-import type { NetworkModel, UsedService } from '../network/index.ts';
+import { isBypassed, type NetworkModel, type UsedService } from '../network/index.ts';
 import type { Standing } from './proxy/index.ts';
 
-export interface ReachModel extends Pick<NetworkModel, 'deadLinks' | 'states' | 'sandboxes'> {
+export interface ReachModel extends Pick<NetworkModel, 'deadLinks' | 'detours' | 'states' | 'sandboxes'> {
   readonly usedServices: Pick<NetworkModel['usedServices'], 'of'>;
 }
 
@@ -121,8 +121,9 @@ class Judge {
   }
 
   #isUsable({ networkId, endpoint }: Target): boolean {
-    const { states, deadLinks } = this.#model;
-    if (!deadLinks.isCutOff) return states.get(networkId)?.isReachable(endpoint) !== false;
+    const { states, deadLinks, detours } = this.#model;
+    if (!deadLinks.isCutOff)
+      return states.get(networkId)?.isReachable(endpoint) !== false || isBypassed(endpoint.nodeId, deadLinks, detours);
     // A node that is cut off has only the containers that still run on it. One whose lease is running out does not count, because a
     // failover will discard what it writes from now on.
     const containerId = this.#containerIds.get(endpoint.id);

@@ -15,6 +15,9 @@ import { shaperOf } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
 import { DeadConnections } from './connections/dead-connections.ts';
 import type { Context } from './context.ts';
+import { detourDevice } from './detours/addressing.ts';
+import { Detours } from './detours/detours.ts';
+import { Transit, transitNamespace } from './detours/transit.ts';
 import { ImportedPorts } from './ports/imported-ports.ts';
 import { Firewall } from './firewall/firewall.ts';
 import { uplinkPortOf } from './gateway/addresses.ts';
@@ -86,6 +89,8 @@ export class HostNetwork implements ContainerNetwork {
   readonly #importedPorts: ImportedPorts;
   readonly #hostResolver: HostResolver;
   readonly #deadConnections: DeadConnections;
+  readonly #detours: Detours;
+  readonly #transit: Transit;
   /** Cluster networks that the managers removed while a container was still attached. */
   readonly #pendingRemovals = new Set<string>();
   /** Serializes changes by network ID, so that a removal cannot overtake a change that is in progress. */
@@ -163,7 +168,7 @@ export class HostNetwork implements ContainerNetwork {
     const host = new NamespaceReconciler(namespaceContext, {
       name: 'host',
       path: '',
-      scope: { ownsLink: (name) => model.ownsLink(name), ownsTable },
+      scope: { ownsLink: (name) => name !== detourDevice && model.ownsLink(name), ownsTable },
       desired: () => hostStateWithUplinks(model.host()),
       inputs: [changes.cluster, changes.underlay, changes.network],
       increments: (enqueue) => [changes.peers.filter((change) => enqueue(planHostPeers(change)))],
@@ -173,6 +178,8 @@ export class HostNetwork implements ContainerNetwork {
     const { nameServers, dns = { servers: [], search: [], options: [] } } = options;
     const [paths, policies] = [new PathMonitor(base, wireguard), new Policies(base, overlays)];
     this.#context = { ...base, host, overlays, wireguard, firewall, paths, policies };
+    this.#detours = new Detours(namespaceContext, { paths, wireguard });
+    this.#transit = new Transit(namespaceContext);
     this.#underlay = underlay;
     this.#hostSettings = hostSettings;
     this.#importedPorts = new ImportedPorts(base);
@@ -241,6 +248,8 @@ export class HostNetwork implements ContainerNetwork {
       this.#hostResolver,
       this.#sandboxes,
       this.#deadConnections,
+      this.#detours,
+      this.#transit,
       policies,
     ];
     for (const component of [...own, networks, overlays, wireguard, paths, host, firewall]) void component.stop();
@@ -265,6 +274,7 @@ export class HostNetwork implements ContainerNetwork {
     await this.#modelSettled();
     for (const network of Array.from(model.networks.values())) await this.#deleteNetwork(network);
     await Promise.all([overlays.applied([]), host.applied(), wireguard.attempted(), policies.attempted([])]);
+    await Promise.all([this.#detours.applied(), this.#transit.applied()]);
     await firewall.remove();
     this.stop();
   }
@@ -479,7 +489,13 @@ async function prepareHost({ model, hostNetlink, namespaces, report }: BaseConte
   // Delete the namespaces that have no record. A crash between creating a namespace and saving its record leaves one behind.
   const overlays = [...model.networks.values()].filter(isOverlay).map(({ id }) => overlayNamespaceOf(id));
   const containers = [...model.sandboxes.keys()];
-  const known = new Set([wireguardNamespace, ...containers, ...containers.map(shaperOf), ...overlays]);
+  const known = new Set([
+    wireguardNamespace,
+    transitNamespace,
+    ...containers,
+    ...containers.map(shaperOf),
+    ...overlays,
+  ]);
   const names = existsSync(namespaces) ? readdirSync(namespaces) : [];
   for (const name of names) if (!known.has(name)) deleteNamespace(join(namespaces, name));
 }

@@ -5,6 +5,7 @@ export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => Ho
 export type { HostNetwork, NetworkInfo } from './host-network.ts';
 export type { NetworkModel } from './model.ts';
 export type { UsedService } from './names/used-services.ts';
+export { isBypassed } from './paths/dead-links.ts';
 export type { NetworkRequest } from './networks.ts';
 export { findMissingPolicySupport } from './policy/support.ts';
 export { listenersIn, probeAll, probeHalfOpen } from './diagnostics/probe.ts';

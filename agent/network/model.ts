@@ -17,6 +17,7 @@ import { expandPorts, mergePorts } from '../../proto/model/network/port-range.ts
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './namespaces/plan.ts';
 import { UsedServices } from './names/used-services.ts';
+import type { Detour } from './detours/addressing.ts';
 import { noDeadLinks, unreachableNodes, type DeadLinks } from './paths/dead-links.ts';
 import { RecordStore } from './record-store.ts';
 import { drivers, endpointsOf, isBridge, isOverlay, providesGateway } from './records.ts';
@@ -129,6 +130,7 @@ class Model {
     underlay: new Notifier(),
     published: new Notifier(),
     deadLinks: new Notifier(),
+    detours: new Notifier(),
     /** The ID of a network that was added, changed or removed. */
     network: new Notifier<string>(),
     state: new Notifier<StateChange>(),
@@ -157,6 +159,8 @@ class Model {
   localVtep = '';
   uplinks = noUplinks;
   deadLinks = noDeadLinks;
+  /** See `Cluster.detours`. */
+  detours: readonly Detour[] = [];
   /** See `Cluster.cannotFlood`. */
   cannotFlood = false;
   /** MAC addresses that bridges had when the agent started, by interface name. */
@@ -303,6 +307,12 @@ class Model {
         this.changes.state.notify({ networkId, steps: [], movedAddresses: new Set() });
   }
 
+  setDetours(detours: readonly Detour[]): void {
+    if (isEqual(detours, this.detours)) return;
+    this.detours = detours;
+    this.changes.detours.notify();
+  }
+
   /** Only an overlay's packets take the paths that are measured. */
   #unreachableOn(network: NetworkRecord | undefined): readonly string[] {
     if (network === undefined || !isOverlay(network)) return [];
@@ -387,6 +397,7 @@ class Model {
       cannotFlood: this.cannotFlood,
       states: this.states,
       deadLinks: this.deadLinks,
+      detours: this.detours,
       underlayMtu: this.underlayMtu,
       localVtep: this.localVtep,
     };

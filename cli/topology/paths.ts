@@ -35,11 +35,17 @@ export function pathProblem(topology: Topology, path: HostPath): string | undefi
   const over = `over ${encrypted ? 'WireGuard' : 'VXLAN'}`;
   if (state === 'down') {
     const symptom = handshakeProblem(topology, path) ?? `no reply from ${to} ${over}`;
-    return [symptom, unassignedAddress(topology, to)].filter(Boolean).join('; ');
+    return [symptom, unassignedAddress(topology, to), describeDetour(topology, path)].filter(Boolean).join('; ');
   }
   if (state === 'lossy') return `${describeLoss(path)} to ${to} ${over}`;
   if (blackHole !== 'unrepaired') return undefined;
   return `MTU black hole: packets above ${mtu} bytes do not reach ${to} ${over}, and the path MTU could not be lowered; allow ICMP on the loopback interface, or lower the host's MTU`;
+}
+
+function describeDetour({ hosts }: Topology, { detourNodeId }: PathHealth): string | undefined {
+  if (detourNodeId === undefined) return undefined;
+  const via = hosts.find(({ nodeId }) => nodeId === detourNodeId)?.name ?? 'another node';
+  return `overlay networks take a detour through ${via}`;
 }
 
 /**

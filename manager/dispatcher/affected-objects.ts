@@ -64,7 +64,7 @@ export class AffectedObjects {
         this.dependencies.add(object.id);
         return;
       case 'CLUSTER':
-        // Refresh every node's address entry, because those entries include the cluster's encryption settings.
+        // Refresh every node's address entry, because those entries include the cluster's settings for the data path.
         for (const { id } of view.list('NODE')) this.nodeAddresses.add(id);
         this.allNodes ||= event.previous?.delegated?.stacks.length !== event.object.delegated?.stacks.length;
         this.heartbeats ||= event.previous?.spec.heartbeatPeriodMs !== event.object.spec.heartbeatPeriodMs;

@@ -25,6 +25,7 @@ const featureNames: Readonly<Record<string, string>> = {
   copyIntervalMs: '--copy-interval',
   releaseWatchMs: '--release-watch',
   standbyRenewal: '--standby-renewal',
+  dataPathDetours: '--data-path-detours',
   networkLayout: '--network-layout',
   singleInterface: 'layout compose',
   upgradedServices: '--upgrade-service',

@@ -54,6 +54,7 @@ export const clusterSpec = fields<ClusterSpec>({
   // These fields are Tallship extensions, which appear in the output only when they are set.
   dataPathEncryption: key('DataPath.Encryption', flag),
   dataPathKeyGeneration: key('DataPath.KeyGeneration', uint32),
+  dataPathDetours: key('DataPath.Detours', flag),
   networkLayout: key('NetworkLayout', text),
   evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),

@@ -71,6 +71,8 @@ export interface Link {
   /** For a veth, the index of its peer in the peer's namespace. For a macvlan, the index of its parent link. */
   readonly peerIndex: number;
   readonly vxlan?: VxlanKind;
+  /** Set for a VXLAN interface that is a bridge port in hairpin mode. */
+  readonly hairpin?: true;
 }
 
 const macvlanModes = { private: 1, vepa: 2, bridge: 4, passthru: 8 } as const;
@@ -80,6 +82,7 @@ const attribute = { mac: 1, name: 3, mtu: 4, link: 5, master: 10, info: 18, name
 const knownAttributes: ReadonlySet<number> = new Set(Object.values(attribute));
 const infoAttribute = { kind: 1, data: 2, slaveKind: 4, slaveData: 5 };
 const vxlanAttribute = { id: 1, local: 4, learning: 7, port: 15, proxy: 11, local6: 17 };
+const portAttribute = { hairpin: 4, learning: 8, unicastFlood: 9, isolated: 33 };
 const upFlag = 1;
 const noArpFlag = 0x80;
 /**
@@ -197,7 +200,6 @@ export interface PortChange {
 }
 
 export function changePort(name: string, change: PortChange): KernelRequest {
-  const portAttribute = { hairpin: 4, learning: 8, unicastFlood: 9, isolated: 33 };
   const flag = (key: keyof PortChange): Attribute[] =>
     change[key] === undefined ? [] : [{ type: portAttribute[key], value: u8(change[key] ? 1 : 0) }];
   const info: Attribute[] = [
@@ -285,7 +287,12 @@ export function parseLink(message: Message): Link {
     masterIndex: readU32(attributes.get(attribute.master)),
     peerIndex: readU32(attributes.get(attribute.link)),
     ...(kind === 'vxlan' ? { vxlan: parseVxlan(decodeAttributes(info.get(infoAttribute.data))) } : {}),
+    ...(kind === 'vxlan' && isHairpinPort(info) && { hairpin: true }),
   };
+}
+
+function isHairpinPort(info: Attributes): boolean {
+  return decodeAttributes(info.get(infoAttribute.slaveData)).get(portAttribute.hairpin)?.[0] === 1;
 }
 
 export const linkIndex = ({ body }: Message): number => body.readInt32LE(4);

@@ -9,6 +9,7 @@ import {
   macBytes,
   readAddress,
   readMac,
+  readU32,
   u32,
 } from './wire.ts';
 import type { Attribute, Message } from './wire.ts';
@@ -25,13 +26,15 @@ export interface ForwardingEntry {
   readonly index: number;
   readonly mac: string;
   readonly vtep: string;
+  /** The VNI under which the frames are sent, if it is not the device's own. */
+  readonly vni?: number;
 }
 
 /** The MAC address of a VXLAN device's default FDB entries. Each of their VTEPs gets a copy of every frame that has no entry of its own. */
 export const floodMac = '00:00:00:00:00:00';
 
 const neighbourMessage = { create: 28, remove: 29, get: 30 };
-const attribute = { destination: 1, mac: 2, link: 8 };
+const attribute = { destination: 1, mac: 2, vni: 7, link: 8 };
 /** NUD_PERMANENT, the state of an entry that the kernel neither expires nor probes. */
 const permanentState = 0x80;
 const ownDevice = 2;
@@ -71,9 +74,10 @@ export function removeNeighbour({ index, address }: Omit<Neighbour, 'mac'>): Ker
  * Sets the FDB entry of a MAC address. The request replaces the entry, because one with two VTEPs would also send every frame to the stale
  * VTEP. Only `floodMac` has an entry for each VTEP.
  */
-export function replaceForwarding({ index, mac, vtep }: ForwardingEntry): KernelRequest {
+export function replaceForwarding({ index, mac, vtep, vni }: ForwardingEntry): KernelRequest {
   const fixed = header(familyNumber.bridge, index, { state: permanentState, flags: ownDevice });
-  const set = request('set', `FDB entry ${mac} to ${vtep}`, fixed, [macOf(mac), destinationOf(vtep)]);
+  const otherVni = vni === undefined ? [] : [{ type: attribute.vni, value: u32(vni) }];
+  const set = request('set', `FDB entry ${mac} to ${vtep}`, fixed, [macOf(mac), destinationOf(vtep), ...otherVni]);
   return mac === floodMac ? { ...set, flags: requestFlag.create | requestFlag.append } : set;
 }
 
@@ -123,5 +127,6 @@ export function parseForwarding({ body }: Message): ForwardingEntry {
     index: body.readInt32LE(4),
     mac: readMac(attributes.get(attribute.mac)),
     vtep: readAddress(attributes.get(attribute.destination)),
+    ...(attributes.has(attribute.vni) && { vni: readU32(attributes.get(attribute.vni)) }),
   };
 }

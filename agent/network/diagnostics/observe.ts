@@ -2,10 +2,11 @@ import { sleep } from '../../../proto/base/index.ts';
 import type { Observation, ObservedNetwork } from '../../../proto/model/index.ts';
 import { observedLayout } from '../../../proto/model/network/layout.ts';
 import type { Context } from '../context.ts';
+import { overlayVtepOf } from '../detours/plan.ts';
 import { translationsOf } from '../gateway/addresses.ts';
 import { describeStep } from '../namespaces/describe-step.ts';
 import { hostStateWithUplinks } from '../gateway/gateway-plan.ts';
-import { vxlanPortOf } from '../namespaces/host-plan.ts';
+import { isEncrypted, vxlanPortOf } from '../namespaces/host-plan.ts';
 import { observeContainer, type ContainerView } from './observe-container.ts';
 import { observeGateway } from './observe-gateway.ts';
 import { overlayBridge, overlayState } from '../namespaces/overlay-plan.ts';
@@ -88,7 +89,7 @@ interface NetworkView {
 }
 
 async function observeNetwork(
-  { model, overlays, wireguard }: Context,
+  { model, overlays }: Context,
   network: NetworkRecord,
   host: NamespaceState,
   containers: readonly ContainerView[],
@@ -110,8 +111,10 @@ async function observeNetwork(
     return { network: observed, differences: [] };
   }
   const kernel = await reconciler.observe();
-  // Map WireGuard tunnel addresses back to the peers' VTEPs, because the FDB of an encrypted network holds the tunnel addresses.
-  const outer = new Map(wireguard.tunnel?.peers.map(({ tunnelAddress, vtep }) => [tunnelAddress, vtep]));
+  // Map the FDB's addresses back to the peers' VTEPs, because it holds other addresses for WireGuard and for detours.
+  const cluster = model.cluster();
+  const vtepOf = overlayVtepOf(cluster, isEncrypted(network, cluster));
+  const outer = new Map(cluster.peers.map((peer) => [vtepOf(peer), peer.network.vtepAddress]));
   const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, outer.get(vtep) ?? vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
   const desired = overlayState(network, model.host());

@@ -74,6 +74,8 @@ export interface FirewallState {
   /** The routing mesh's interface, and the VXLAN port; absent outside a cluster. */
   readonly ingress?: {
     readonly device: string;
+    /** The interface on which detours end; absent if the cluster takes none. */
+    readonly detourDevice?: string;
     /** This node's addresses on the device, both families. */
     readonly addresses: readonly string[];
     /** The device's MTU with encryption, whether or not it is on. */
@@ -190,6 +192,7 @@ function forwardRules({ bridges, ingress }: FirewallState): string[] {
     ...bridges.filter((bridge) => !bridge.internal && !isGatewayName(bridge.device)),
   ];
   const devices = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
+  const detours = ingress?.detourDevice === undefined ? [] : [ingress.detourDevice];
   const within = ({ device, isIccEnabled }: BridgeRules): string[] =>
     isIccEnabled ? [`-i ${device} -o ${device} -j ACCEPT`] : [];
   return [
@@ -201,6 +204,8 @@ function forwardRules({ bridges, ingress }: FirewallState): string[] {
     ]),
     ...open.flatMap(within),
     ...devices.map((device) => `-o ${device} -j DROP`),
+    // A detour carries only the host's own VXLAN packets and probes.
+    ...detours.flatMap((device) => [`-i ${device} -j DROP`, `-o ${device} -j DROP`]),
     ...open.map(({ device }) => `-i ${device} -j ACCEPT`),
     // Drop all other traffic from the routing mesh, which carries only published ports and their replies. This host is not a router for
     // other nodes.
@@ -416,7 +421,10 @@ function hostLocalSubnets({ bridges }: FirewallState): string[] {
 function forgedTunnelRules({ bridges, ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   const named = bridges.map(({ device }) => device).filter((device) => !device.startsWith('ts'));
-  return ['ts+', ...named].map((device) => `-i ${device} -p udp --dport ${ingress.tunnelPort} -j DROP`);
+  return [
+    ...(ingress.detourDevice === undefined ? [] : [`-i ${ingress.detourDevice} -j RETURN`]),
+    ...['ts+', ...named].map((device) => `-i ${device} -p udp --dport ${ingress.tunnelPort} -j DROP`),
+  ];
 }
 
 /** Sets a connmark for the forwarding node, identified by the frame's source MAC address. */

@@ -2,7 +2,8 @@ import { memoize } from '../../../proto/base/memoize.ts';
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import { isProxyEndpoint } from '../../../proto/model/routes/ingress-nodes.ts';
 import { floodMac } from '../../host/index.ts';
-import { isEncrypted, transportOf, type Cluster } from '../namespaces/host-plan.ts';
+import { overlayVtepOf } from '../detours/plan.ts';
+import { isEncrypted, type Cluster } from '../namespaces/host-plan.ts';
 import type { LinkState, TunnelState, VxlanState } from '../namespaces/plan.ts';
 import type { NetworkIndex } from '../network-index.ts';
 import type { NetworkRecord } from '../records.ts';
@@ -38,11 +39,11 @@ export function floodEntries(
   nodes: readonly NodeAddress[],
 ): TunnelState[] {
   if (!hasFloodDevice(network, cluster)) return [];
-  const { vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
+  const vtepOf = overlayVtepOf(cluster, isEncrypted(network, cluster));
   const vteps = [...new Set(nodes.map(advertisedAddressOf))]
     .filter((address) => address !== cluster.self?.network.vtepAddress)
     .flatMap((address) => peersByAddress(cluster.peers).get(address) ?? [])
     .filter(({ nodeId }) => index.byNode.get(nodeId).some((endpoint) => !isProxyEndpoint(endpoint)))
-    .flatMap((node) => vtepOf(node.network) || []);
+    .flatMap((node) => vtepOf(node) || []);
   return [...new Set(vteps)].map((vtep) => ({ device: floodDevice, mac: floodMac, vtep }));
 }

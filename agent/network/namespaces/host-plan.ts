@@ -6,6 +6,7 @@ import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedS
 import { defaultDataPathPort } from '../../../proto/model/network/address-plan.ts';
 import { isTurnedOff, masqueradeOption } from '../../../proto/model/network/network-options.ts';
 import { mainTable } from '../../host/index.ts';
+import { detourDevice, type Detour } from '../detours/addressing.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from '../firewall/firewall-plan.ts';
 import { isUplinkPort } from '../gateway/addresses.ts';
 import { ingressMark, ingressMask, type IngressPeer } from '../firewall/peer-rules.ts';
@@ -44,6 +45,8 @@ export interface Cluster {
   /** Whether the kernel has turned out to lack a module that multicast between hosts needs. */
   readonly cannotFlood?: boolean;
   readonly deadLinks?: DeadLinks;
+  /** The detours around dead links that have passed their last test. */
+  readonly detours?: readonly Detour[];
 }
 
 export interface HostModel {
@@ -79,6 +82,7 @@ export const ownsTable = (table: number): boolean => firstTable <= table && tabl
 /** Whether an interface name in the host's namespace is one of the agent's. Bridges with user-defined names are not recognized. */
 export const ownsHostLink = (name: string): boolean =>
   name === ingressDevice ||
+  name === detourDevice ||
   isGatewayName(name) ||
   isUplinkPort(name) ||
   /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
@@ -257,6 +261,7 @@ export function firewallState(model: HostModel): FirewallState {
       : {
           ingress: {
             device: ingressDevice,
+            ...(self.detours === true && { detourDevice }),
             encryptedMtu: transportOf(model.cluster, true).mtu,
             tunnelPort: vxlanPortOf(self),
             addresses: ingressAddresses(self.network),

@@ -21,11 +21,16 @@ export interface PeerChange {
 export const selectPeers = ({ peers }: Cluster, nodeIds: readonly string[]): NodeAddress[] =>
   nodeIds.flatMap((id) => peersById(peers).get(id) ?? []);
 
-export function planHostPeers({ before, after, nodeIds }: PeerChange): Step[] {
-  const entries = (cluster: Cluster): NamespaceState =>
-    ingressState({ ...cluster, peers: selectPeers(cluster, nodeIds) });
+/** Plans a namespace whose entries for a peer depend on no other peer. */
+export function planPeerChange(
+  stateOf: (cluster: Cluster) => NamespaceState,
+  { before, after, nodeIds }: PeerChange,
+): Step[] {
+  const entries = (cluster: Cluster): NamespaceState => stateOf({ ...cluster, peers: selectPeers(cluster, nodeIds) });
   return planNamespace(entries(after), entries(before));
 }
+
+export const planHostPeers = (change: PeerChange): Step[] => planPeerChange(ingressState, change);
 
 export function planOverlayPeers(network: NetworkRecord, { before, after, nodeIds }: PeerChange): Step[] {
   const index = after.states.get(network.id);

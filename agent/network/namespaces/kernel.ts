@@ -5,6 +5,7 @@ import {
   addRule,
   addressDump,
   changeLink,
+  changePort,
   createLink,
   createNamespace,
   deleteNamespace,
@@ -118,7 +119,7 @@ export async function withNamespace<T>(path: string, work: (namespace: number) =
 }
 
 function linkState(link: Link, names: ReadonlyMap<number, string>): LinkState {
-  const { name, mtu, up, mac, vxlan } = link;
+  const { name, mtu, up, mac, vxlan, hairpin } = link;
   const common = {
     name,
     kind: linkKinds[link.kind] ?? 'port',
@@ -129,7 +130,7 @@ function linkState(link: Link, names: ReadonlyMap<number, string>): LinkState {
   };
   if (vxlan === undefined) return common;
   const { vni, local, port, proxy } = vxlan;
-  return { ...common, vxlan: { vni, local, port, proxy } };
+  return { ...common, vxlan: { vni, local, port, proxy }, ...(hairpin && { hairpin }) };
 }
 
 async function readOwnAddresses(netlink: Netlink, links: readonly Link[]): Promise<NamespaceState['addresses']> {
@@ -154,7 +155,7 @@ async function readTunnels(netlink: Netlink, link: Link): Promise<NamespaceState
   const all = (await netlink.dump(type, body)).map(parseForwarding);
   return all
     .filter((each) => each.vtep !== '' && each.index === link.index)
-    .map(({ mac, vtep }) => ({ device: link.name, mac, vtep }));
+    .map(({ index: _index, ...entry }) => ({ device: link.name, ...entry }));
 }
 
 async function readRouting(
@@ -231,7 +232,8 @@ async function activate(
   const index = await readLinkIndex(netlink, link.name);
   if (link.floods)
     return startFlooding(netlink, link, { index, masterIndex: indexes.get(link.master) ?? 0, onUnsupported });
-  const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
+  const { up, master, hairpin } = link;
+  const change = { up, ...(master === '' ? {} : { master }), ...(hairpin && { hairpin }) };
   return (await netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap((error) => error ?? []);
 }
 
@@ -249,13 +251,14 @@ async function createDevice(sockets: NetlinkSockets, link: LinkState): Promise<(
 
 function changeRequests(
   name: string,
-  { master, ...rest }: LinkFix,
+  { master, hairpin, ...rest }: LinkFix,
   indexes: ReadonlyMap<string, number>,
   index = indexes.get(name),
 ): KernelRequest[] {
   if (index === undefined) return [];
   const masterIndex = master === undefined ? {} : { masterIndex: indexes.get(master) ?? 0 };
-  return [changeLink(index, { ...rest, ...masterIndex }, name)];
+  const port = hairpin === undefined ? [] : [changePort(name, { hairpin })];
+  return [changeLink(index, { ...rest, ...masterIndex }, name), ...port];
 }
 
 /** Converts a step to netlink requests. There are none if the step's interface is gone, and the next plan then finds what is left to do. */

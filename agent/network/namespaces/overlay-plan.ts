@@ -1,5 +1,6 @@
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
+import { overlayVtepOf } from '../detours/plan.ts';
 import { innerSubnets } from '../gateway/addresses.ts';
 import { ipv6MtuMin, uplinkOf } from '../gateway/gateway-plan.ts';
 import { familyOf } from '../ip.ts';
@@ -60,11 +61,11 @@ export function remoteEntries(
   { endpoints, nodes }: Selection,
 ): NamespaceState {
   if (state === undefined || cluster.self === undefined) return emptyNamespace;
-  const { vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
+  const vtepOf = overlayVtepOf(cluster, isEncrypted(network, cluster));
   const device = tunnelDevice;
   const remote = endpoints.flatMap((endpoint) => {
     const node = peersById(cluster.peers).get(endpoint.nodeId);
-    const vtep = node === undefined ? '' : vtepOf(node.network);
+    const vtep = node === undefined ? '' : vtepOf(node);
     return vtep === '' || endpoint.mac === '' ? [] : [{ endpoint, vtep }];
   });
   return {

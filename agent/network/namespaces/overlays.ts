@@ -73,7 +73,7 @@ export class Overlays {
 
   #open(first: NetworkRecord): NamespaceReconciler {
     const { model, namespaces } = this.#context;
-    const { cluster, underlay, network, state, peers } = model.changes;
+    const { cluster, underlay, network, state, peers, detours } = model.changes;
     const { id, name } = first;
     const path = join(namespaces, overlayNamespaceOf(id));
     const current = (): NetworkRecord => model.networks.get(id) ?? first;
@@ -86,6 +86,7 @@ export class Overlays {
       inputs: [
         cluster,
         underlay,
+        detours,
         network.filter((networkId) => networkId === id),
         state.filter(({ networkId, steps }) => networkId === id && steps === undefined),
       ],

@@ -28,6 +28,8 @@ export interface LinkState {
   /** The link's MAC address. In a desired state, empty means that any address is acceptable. */
   readonly mac: string;
   readonly vxlan?: VxlanState;
+  /** Whether the bridge sends frames back out of the VXLAN interface on which they have arrived. */
+  readonly hairpin?: boolean;
   /**
    * Set in a desired state for the VXLAN interface that carries multicast and broadcast. Its filter and its rate limit are not read back,
    * because it is only brought up once it has them.
@@ -51,6 +53,8 @@ export interface TunnelState {
   readonly device: string;
   readonly mac: string;
   readonly vtep: string;
+  /** The VNI under which the frames are sent, if it is not the device's own. */
+  readonly vni?: number;
 }
 
 export interface RouteState {
@@ -87,7 +91,7 @@ export const emptyNamespace: NamespaceState = {
   rules: [],
 };
 
-export type LinkFix = Partial<Pick<LinkState, 'mtu' | 'up' | 'master' | 'mac'>>;
+export type LinkFix = Partial<Pick<LinkState, 'mtu' | 'up' | 'master' | 'mac' | 'hairpin'>>;
 
 export type Step =
   | { readonly do: 'create link' | 'start flooding'; readonly link: LinkState }
@@ -109,7 +113,7 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
   const links = planLinks(desired.links, observed.links);
   const addresses = compare(desired.addresses, observed.addresses, addressKey);
   const neighbours = compare(desired.neighbours, observed.neighbours, addressKey, ['mac']);
-  const tunnels = compare(desired.tunnels, observed.tunnels, (one) => `${one.device} ${tunnelKey(one)}`, ['vtep']);
+  const tunnels = compare(desired.tunnels, observed.tunnels, entryKey, ['vtep', 'vni']);
   const routes = compare(desired.routes, observed.routes, routeKey, ['gateway', 'device']);
   const rules = compare(desired.rules, observed.rules, ruleKey);
   return [
@@ -130,6 +134,7 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
 const addressKey = ({ device, address }: AddressState): string => `${device} ${address}`;
 export const tunnelKey = ({ mac, vtep }: Omit<TunnelState, 'device'>): string =>
   mac === floodMac ? `${mac} ${vtep}` : mac;
+const entryKey = (tunnel: TunnelState): string => `${tunnel.device} ${tunnelKey(tunnel)}`;
 const routeKey = ({ table, destination }: RouteState): string => `${table} ${destination}`;
 export const ruleKey = (rule: RuleState): string =>
   `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
@@ -184,6 +189,7 @@ function planLink(desired: LinkState, observed: LinkState | undefined): Step[] {
     ...(desired.master === observed.master ? {} : { master: desired.master }),
     ...(desired.mac === '' || desired.mac === observed.mac ? {} : { mac: desired.mac }),
     ...(desired.up === observed.up ? {} : { up: desired.up }),
+    ...(desired.hairpin === observed.hairpin ? {} : { hairpin: desired.hairpin === true }),
   };
   if (Object.keys(change).length === 0) return [];
   return [desired.floods ? { do: 'start flooding', link: desired } : { do: 'change link', name: desired.name, change }];

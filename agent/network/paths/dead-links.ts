@@ -1,4 +1,5 @@
 import type { PathHealth } from '../../../proto/model/index.ts';
+import { findDetour, type Detour } from '../detours/addressing.ts';
 
 /**
  * PURE. The nodes that this host cannot reach, by its own measurements. New connections avoid their tasks while a service has others.
@@ -31,6 +32,13 @@ export function deadLinksOf(paths: readonly Pick<PathHealth, 'nodeId' | 'encrypt
 /** The nodes that cannot be reached with, or without, encryption. */
 export function unreachableNodes(links: DeadLinks, isEncrypted: boolean): readonly string[] {
   return isEncrypted ? links.encrypted : links.clear;
+}
+
+/** Whether each dead link to a node has a detour that works. */
+export function isBypassed(nodeId: string, links: DeadLinks, detours: readonly Detour[]): boolean {
+  return [false, true].every(
+    (encrypted) => !unreachableNodes(links, encrypted).includes(nodeId) || findDetour(detours, { nodeId, encrypted }),
+  );
 }
 
 /** The targets that can be reached. If none can, all are kept, so that a wrong or late measurement refuses no connection. */

@@ -1,5 +1,6 @@
 import type { DegradedPath, PathHealth } from '../../../proto/model/index.ts';
 import type { BaseContext } from '../base-context.ts';
+import { findDetour } from '../detours/addressing.ts';
 import { mapPaced } from '../diagnostics/map-paced.ts';
 import { deadLinksOf } from './dead-links.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
@@ -50,7 +51,7 @@ export class PathMonitor {
 
   /** The latest results for the watched paths. */
   health(): PathHealth[] {
-    return this.#schedule.watched.map(({ health }) => health);
+    return this.#schedule.watched.map((meter) => this.#healthOf(meter));
   }
 
   /** Measures the watched paths now. */
@@ -68,7 +69,7 @@ export class PathMonitor {
     this.#update();
     const meters = [...this.#meters.values()].filter(({ path }) => nodeIds.has(path.nodeId));
     await mapPaced(this.#context.clock, meters, testPace, (meter) => meter.refresh(lossSamples));
-    return meters.map(({ health }) => health);
+    return meters.map((meter) => this.#healthOf(meter));
   }
 
   /** Watched paths that are down, or whose MTU is below the interface's. */
@@ -79,6 +80,11 @@ export class PathMonitor {
         return mtu < path.interfaceMtu ? [{ vtep, mtu }] : [];
       })
       .toSorted((a, b) => a.vtep.localeCompare(b.vtep));
+  }
+
+  #healthOf({ health }: PathMeter): PathHealth {
+    const detour = health.state === 'down' ? findDetour(this.#context.model.detours, health) : undefined;
+    return detour === undefined ? health : { ...health, detourNodeId: detour.viaId };
   }
 
   #round(): void {

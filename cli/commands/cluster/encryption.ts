@@ -7,7 +7,7 @@ import type { Flag } from '../shared/flags.ts';
 
 /** Tallship's extension of Docker's swarm spec. */
 export interface DataPathSpec {
-  DataPath?: { Encryption?: boolean; KeyGeneration?: number };
+  DataPath?: { Encryption?: boolean; KeyGeneration?: number; Detours?: boolean };
 }
 
 export const encryptionFlag: Flag<DataPathSpec> = {

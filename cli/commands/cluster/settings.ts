@@ -41,6 +41,13 @@ function setting(
 
 const settings: readonly Flag<SwarmSpec>[] = [
   encryptionFlag,
+  {
+    flags: '--data-path-detours <state>',
+    description:
+      'send overlay traffic through a third node while the link between two nodes is dead (default for a new cluster: on)',
+    choices: ['on', 'off'],
+    apply: (spec, state) => void (spec.DataPath = { ...spec.DataPath, Detours: state === 'on' }),
+  },
   setting(
     '--task-history-limit <count>',
     'finished tasks to keep per replica',
@@ -152,6 +159,8 @@ export function updateCommand(context: Context): Command {
       await requireSupported(context, 'ClusterSpec', { releaseWatchMs: releaseWatchMsDefault });
     if (command.getOptionValue('standbyRenewal') !== undefined)
       await requireSupported(context, 'ClusterSpec', { standbyRenewal: true });
+    if (command.getOptionValue('dataPathDetours') !== undefined)
+      await requireSupported(context, 'ClusterSpec', { dataPathDetours: true });
     const { networkLayout } = command.opts<{ networkLayout?: string }>();
     if (networkLayout !== undefined) await requireSupported(context, 'ClusterSpec', { networkLayout });
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });

@@ -132,7 +132,8 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   ] as const)
     if (cluster.spec[key] !== undefined) spec[key] ??= cluster.spec[key];
   if (cluster.spec.networkLayout !== undefined) spec.networkLayout ??= cluster.spec.networkLayout;
-  if (cluster.spec.standbyRenewal !== undefined) spec.standbyRenewal ??= cluster.spec.standbyRenewal;
+  for (const key of ['standbyRenewal', 'dataPathDetours'] as const)
+    if (cluster.spec[key] !== undefined) spec[key] ??= cluster.spec[key];
   setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Keep the stored `forceRotate` counter if the request has none, because older clients do not know the field.

@@ -176,5 +176,6 @@ function describeNode(node: Node | undefined, view: View): NodeAddress | undefin
     network: node.network,
     encryption: nodeEncryption(node, view.cluster()),
     ...(node.status.state === 'DOWN' && { down: true }),
+    ...(view.cluster()?.spec.dataPathDetours === true && { detours: true }),
   };
 }

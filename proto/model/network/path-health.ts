@@ -25,6 +25,8 @@ export interface PathHealth {
    * for this path.
    */
   readonly blackHole?: 'repaired' | 'unrepaired';
+  /** Present if the path is down, and the overlay networks reach the peer through the node with this ID. */
+  readonly detourNodeId?: string;
 }
 
 /** Whether measured loss counts as a fault. A single lost probe never does. */

@@ -105,6 +105,11 @@ export interface ClusterSpecInput {
    * earlier release lacks the field. An update without this field keeps the setting.
    */
   'standbyRenewal'?: (boolean);
+  /**
+   * If true, overlay traffic between two nodes whose link is dead goes through a third node. A cluster from an earlier release lacks the
+   * field. An update without this field keeps the setting.
+   */
+  'dataPathDetours'?: (boolean);
 }
 
 export interface ClusterSpec {
@@ -208,4 +213,9 @@ export interface ClusterSpec {
    * earlier release lacks the field. An update without this field keeps the setting.
    */
   'standbyRenewal'?: (boolean);
+  /**
+   * If true, overlay traffic between two nodes whose link is dead goes through a third node. A cluster from an earlier release lacks the
+   * field. An update without this field keeps the setting.
+   */
+  'dataPathDetours'?: (boolean);
 }

@@ -17,6 +17,10 @@ export interface NodeAddressInput {
    */
   'down'?: (boolean);
   /**
+   * True if the node takes detours around its dead links and forwards those of others, from ClusterSpec.data_path_detours.
+   */
+  'detours'?: (boolean);
+  /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */
   'encryption'?: (_tallship_v1_NodeEncryptionInput);
@@ -34,6 +38,10 @@ export interface NodeAddress {
    * True while the managers count the node as down. Its containers may still run and be reachable.
    */
   'down'?: (boolean);
+  /**
+   * True if the node takes detours around its dead links and forwards those of others, from ClusterSpec.data_path_detours.
+   */
+  'detours'?: (boolean);
   /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */
