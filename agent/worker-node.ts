@@ -11,7 +11,7 @@ import { probeTunnelAddress } from '../proto/model/cluster/host-probe.ts';
 import { revokeProtocol } from '../proto/model/cluster/standby-renewal.ts';
 import { withSeen, type Seen } from '../proto/model/cluster/with-seen.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
-import type { Task } from '../proto/model/index.ts';
+import { isFinal, type Task } from '../proto/model/index.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
 import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
 import { hasFailed } from '../proto/model/services/task-status.ts';
@@ -63,7 +63,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
     'directory' | 'networks' | 'storage' | 'foundPaths' | 'leader' | 'managerClients' | 'serve' | 'report'
   > &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
-  Omit<ConditionMonitorOptions, 'onChange'> &
+  Omit<ConditionMonitorOptions, 'hasFailover' | 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
   Omit<CloneStepsOptions, 'storage'> &
   Omit<MoveStepsOptions, 'storage'> & {
@@ -123,7 +123,7 @@ export class WorkerNode {
       },
     });
     const onChange = (): void => this.session.reportDescription();
-    this.monitor = new ConditionMonitor({ ...options, onChange });
+    this.monitor = new ConditionMonitor({ ...options, hasFailover: () => this.#hasFailover(), onChange });
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
     const foundPaths = (this.foundPaths = new FoundPaths({ ...options, storage: this.storage }));
     const moves = new MoveSteps({ ...options, storage: this.storage });
@@ -134,7 +134,9 @@ export class WorkerNode {
       return this.monitor.checkOnFailure(this.#replicas.run(step, streams));
     });
     this.#promises = new Promises(options.clock);
-    this.steps.handle(revokeProtocol, ({ ownerId }, { signal }) => this.#promises.revoke(ownerId, signal));
+    this.steps.handle(revokeProtocol, ({ ownerId, taskId }, { signal }) =>
+      taskId === undefined ? this.#promises.revoke(ownerId, signal) : this.worker.endLease(taskId),
+    );
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
@@ -191,12 +193,14 @@ export class WorkerNode {
     // The agent's sockets are about to close.
     await this.monitor.stop();
     // A volume that has no task now can still fail over when its service is started.
-    const mayFailOver =
-      this.worker.tasks().some(({ storage }) => storage?.isFenced) ||
-      volumes.list().some(({ name }) => volumes.isPooled(name));
+    const mayFailOver = this.#hasFailover() || volumes.list().some(({ name }) => volumes.isPooled(name));
     if (this.#handOver !== undefined || !mayFailOver) return;
     this.#isExiting = true;
     await this.#newHandOver({ balancerDelayMs: 0, report }).announceExit(await staysStopped());
+  }
+
+  #hasFailover(): boolean {
+    return this.worker.tasks().some(({ storage, status }) => storage?.isFenced === true && !isFinal(status.state));
   }
 
   #newHandOver(options: HandOverOptions): HandOver {

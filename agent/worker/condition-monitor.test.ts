@@ -27,6 +27,7 @@ function start(
       { key: 'first', run: () => ((runs.first += 1), run(clock)), conditionsFor },
       { key: 'second', run: async () => void (runs.second += 1), conditionsFor },
     ],
+    hasFailover: () => false,
     onChange: () => reports.push(monitor.conditions.flatMap(({ params }) => Object.values(params))),
     runDirectory,
     clock,

@@ -19,12 +19,14 @@ export interface ConditionMonitorOptions {
   readonly hostTests: () => readonly HostTest[];
   /** Keeps the conditions for the next agent, until a reboot. It is in memory, so it does not hang with a disk. */
   readonly runDirectory: string;
+  /** Whether a task's volume fails over from this host automatically, and so waits for a failed test. */
+  readonly hasFailover: () => boolean;
   readonly onChange: () => void;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-const periodMs = { healthy: 15_000, sick: 3000 } as const;
+const periodMs = { usual: 15_000, urgent: 3000 } as const;
 /** A test that takes this long counts as hanging until it answers. It is the time after which Linux gives up on a disk's command. */
 const deadlineMs = 30_000;
 /** A failure counts only if it is still there after this time. */
@@ -79,7 +81,7 @@ export class ConditionMonitor {
     this.#rounds = new Reconciler({
       reconcile: () => this.#startRound(),
       onError: (err) => log.warn({ err }, 'cannot test the host'),
-      periodMs: periodMs.healthy,
+      periodMs: periodMs.usual,
       clock,
     });
   }
@@ -127,7 +129,7 @@ export class ConditionMonitor {
     }
     this.#states = states;
     if (this.conditions.length !== before) this.#publish();
-    return this.conditions.length > 0 ? periodMs.sick : undefined;
+    return this.conditions.length > 0 || this.#options.hasFailover() ? periodMs.urgent : undefined;
   }
 
   async #run(test: HostTest, state: TestState): Promise<void> {

@@ -65,6 +65,10 @@ export class TaskRunner {
     return this.#task;
   }
 
+  get fence(): TaskPorts['fence'] {
+    return this.#ports.fence;
+  }
+
   start(): void {
     this.#done ??= this.#run();
   }

@@ -3,7 +3,7 @@ import { backoffMs } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import { isFinal, isWanted, type Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/cluster/outage.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { nextToStop } from '../../proto/model/cluster/shutdown.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
@@ -18,6 +18,7 @@ import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import { interruptionRecordOf } from './interruption-record.ts';
 import type { NetworkFailure, NetworkSync } from './network-sync.ts';
 import { endInput, OneOffClients } from './one-off-clients.ts';
+import { isLive } from './container-phase.ts';
 import type { FoundPaths } from './found-paths.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
@@ -29,7 +30,8 @@ import { WriterGate } from './writer-gate.ts';
 
 export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'nodeId' | 'runtime'> {
   readonly node: { readonly nodeId: string; readonly hostname: string };
-  readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'kill' | 'attach' | 'rewriteFiles' | 'logSource'>;
+  readonly runtime: TaskRuntime &
+    Pick<Runtime, 'subscribe' | 'kill' | 'killAll' | 'attach' | 'rewriteFiles' | 'logSource'>;
   readonly processEnd?: typeof processEnd;
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize' | 'pullFromNodes'>;
@@ -143,6 +145,18 @@ export class Worker {
   stopExpiringTasks(): void {
     for (const task of this.tasks().filter(needsLease))
       if (new Fence(task.id, this.#options).remainingMs <= stopMsMaxOf(task)) void this.#runners.get(task.id)?.stop();
+  }
+
+  /** Does at once what the expiry of a task's lease would do. Once it has resolved, the task runs no more, although it may never exit. */
+  async endLease(taskId: string): Promise<void> {
+    const { runtime } = this.#options;
+    const runner = this.#runners.get(taskId);
+    const container = runner && runtime.find(containerNameOf(runner.task));
+    // A container that is being started may have passed the check of its lease, and would miss the signal.
+    if (runner?.fence === undefined || container === undefined || !isLive(container))
+      throw new AppError('failedPrecondition', `task ${taskId} does not run under a lease`);
+    runner.fence.release();
+    await runtime.killAll(container.id);
   }
 
   /** Whether a running task's lease could expire during a slow restart of the agent. */

@@ -81,7 +81,10 @@ const usesDetour = async (): Promise<boolean> =>
   /247\.85\.|fd74:7364:/.test(await shell(namespaceOf(1, 'overlay-net1'), 'bridge fdb show'));
 
 /** Cuts the link between the two containers' hosts, and checks their connections until the link is back. */
-async function outlastDeadLink(cut: () => Promise<unknown>, heal = (): Promise<unknown> => healLinks(lab)): Promise<void> {
+async function outlastDeadLink(
+  cut: () => Promise<unknown>,
+  heal = (): Promise<unknown> => healLinks(lab),
+): Promise<void> {
   const connections = await Promise.all(['10.1.0.12', 'fd01::12'].map(connect));
   await Promise.all(connections.map(echo));
   await cut();

@@ -28,4 +28,20 @@ if (inOwnMounts(import.meta.filename)) {
     await pollUntil(systemClock, { periodMs: 5, timeoutMs: 10_000 }, () => watchedPids().size > 0);
     assert.deepEqual(watchedPids(), new Set([String(runtime.get(id).pid)]));
   });
+
+  test('killAll ends every process of a container', async (t) => {
+    const host = makeTestHost();
+    const runtime = await host.open();
+    t.after(() => host.destroy(runtime));
+    // In the host's PID namespace, the end of the main process would not end its child.
+    const command = ['sh', '-c', 'sleep 1000 & exec sleep 1001'];
+    const { id } = await runtime.create({ name: '', image: 'busybox', command, namespaces: { pid: 'host' } });
+    const { pid } = await runtime.start(id);
+    const childOf = (): string => readTextIfReadable(`/proc/${pid}/task/${pid}/children`)?.trim() ?? '';
+    await pollUntil(systemClock, { periodMs: 5, timeoutMs: 10_000 }, () => childOf() !== '');
+    const child = childOf();
+    await runtime.killAll(id);
+    assert.equal((await runtime.wait(id)).exitCode, 137);
+    assert.equal(readTextIfReadable(`/proc/${child}/cmdline`) ?? '', '');
+  });
 }

@@ -33,11 +33,13 @@ import {
   groupOf,
   isMeantToRun,
   obstacleOn,
+  ownerHangs,
   runsWhileSick,
   startedTasksOf,
   stopTasks,
   type Group,
 } from './group.ts';
+import { unansweredSinceMs } from './open-requests.ts';
 import { handOverRefillable } from './refill.ts';
 import { standbysOf } from './standbys.ts';
 import {
@@ -202,11 +204,13 @@ function graceEndMs(group: Group, { takenAtMs }: Target, nowMs: number): number 
   const lostAtMs = Math.max(...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs)));
   // Tasks that run on an owner whose new snapshots keep arriving have a pool that works, whatever its test says.
   if (runsWhileSick(group) && takenAtMs >= lostAtMs) return pastTime(takenAtMs, nowMs) + intervalMs + leaseMs;
+  // A pool that hangs has been failing to deliver a snapshot since before its test's deadline.
+  const sinceMs = ownerHangs(group) ? Math.min(lostAtMs, unansweredSinceMs(group)) : lostAtMs;
   // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease.
-  if (!isFast) return lostAtMs + leaseMs;
+  if (!isFast) return sinceMs + leaseMs;
   // A fast failover's lease ends sooner than a host can reboot, so it waits only for an owner that may still send its last writes.
   if (!canSend(group)) return lostAtMs;
-  return lostAtMs + (hasBadDisk(view.get('NODE', ownerId)) ? fastLeaseMs : leaseMs);
+  return sinceMs + (hasBadDisk(view.get('NODE', ownerId)) ? fastLeaseMs : leaseMs);
 }
 
 export type FailoverDecision =

@@ -1,7 +1,13 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { Node, Replication, Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { hasBadDisk, isBarred, mayHang } from '../../../proto/model/health/conditions.ts';
+import {
+  hasBadDisk,
+  hasBadPool,
+  poolRefusesWrites,
+  isBarred,
+  mayHang,
+} from '../../../proto/model/health/conditions.ts';
 import { intervalMsMinOf } from '../../../proto/model/data/replication-options.ts';
 import { pausesForEverySnapshot } from '../../legacy/snapshot-pauses.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
@@ -152,6 +158,12 @@ export function tasksOf(group: Group): Task[] {
 /** Whether the owner counts as lost only because it fails a test, while tasks still run on the volumes. */
 export function runsWhileSick(group: Group): boolean {
   return group.problem === 'sick' && tasksOf(group).some(({ status }) => status.state === 'RUNNING');
+}
+
+/** Whether the owner is sick because its pool's test has had no answer. */
+export function ownerHangs({ view, ownerId, problem }: Group): boolean {
+  const owner = view.get('NODE', ownerId);
+  return problem === 'sick' && owner !== undefined && hasBadPool(owner) && !poolRefusesWrites(owner);
 }
 
 /** The owner's tasks that use the group's volumes and have had a container, including those that have ended. */

@@ -2,6 +2,7 @@
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { holdsCopy, isUnderway } from '../../../proto/model/backups/restore.ts';
+import { holdsLease } from '../../../proto/model/cluster/outage.ts';
 import { hasBadDisk, sicknessOf } from '../../../proto/model/health/conditions.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
@@ -12,8 +13,17 @@ import { cleanUp } from './cleanup.ts';
 import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
-import { hasNoWriter, mayRenew } from './fence.ts';
-import { canSend, explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
+import { hasNoWriter, markFenced, mayRenew } from './fence.ts';
+import {
+  canSend,
+  explainBusy,
+  groupOf,
+  ownerHangs,
+  standbyNodesOf,
+  stoppedAtMsOf,
+  tasksOf,
+  type Group,
+} from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { keepCurrent } from './schedule.ts';
@@ -68,6 +78,23 @@ function stopDeadlineOf(group: Group, operation: string, fail: (tx: Transaction,
   return { key: `stop ${group.sources.join()} ${operation}`, run };
 }
 
+/** A job that has the owner kill a task which hangs on its pool. If the owner cannot, the task's lease expires as usual. */
+function endLeaseOf({ id: taskId, nodeId }: Task): Job {
+  const run: Job['run'] = async (context) => {
+    try {
+      await context.revokeSteps.run({ nodeId, step: { ownerId: nodeId, taskId } }, context.signal);
+    } catch {
+      return undefined;
+    }
+    await update(context, (tx) => {
+      const task = tx.get('TASK', taskId);
+      if (task !== undefined && holdsLease(task)) markFenced(tx, task);
+    });
+    return undefined;
+  };
+  return { key: `end lease ${taskId}`, run };
+}
+
 export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): Job[] {
   const { view, records, ownerId, problem } = group;
   const [source = ''] = group.sources;
@@ -78,7 +105,10 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
     if (hasNoWriter(group, promotion.isConfirmed)) return [job];
     // If the owner is lost, there is nothing to do but wait, because its tasks end when their leases expire.
     if (!isReady(ownerId, view)) return [];
-    return [stopDeadlineOf(group, promotion.id, (tx, error) => failPromotion(tx, promotion, error))];
+    return [
+      stopDeadlineOf(group, promotion.id, (tx, error) => failPromotion(tx, promotion, error)),
+      ...(promotion.isAutomatic && ownerHangs(group) ? tasksOf(group).filter(holdsLease).map(endLeaseOf) : []),
+    ];
   }
   if (records.some(({ convertingNodeId }) => convertingNodeId !== ''))
     return tasksOf(group).length > 0

@@ -25,6 +25,7 @@ import {
   type Inspection,
   type StepContext,
 } from './context.ts';
+import { askOwner } from './open-requests.ts';
 import { withHealth } from './standbys.ts';
 import {
   createdAtMsOf,
@@ -207,7 +208,8 @@ class Round {
   }
 
   #onOwner<T>(work: () => Promise<T>): Promise<T> {
-    return this.#transfers.lock.run(`${this.#ownerId} ${this.#request.sources.join()}`, work);
+    const { sources } = this.#request;
+    return this.#transfers.lock.run(`${this.#ownerId} ${sources.join()}`, () => askOwner(this.#context, sources, work));
   }
 
   async #snapshot(

@@ -150,12 +150,15 @@ export class FakeRuntime implements WorkerRuntime {
 
   async stop(reference: string): Promise<void> {
     await this.#perform('stop', reference, 1);
-    // A process that waits for a disk cannot end.
-    if (this.find(reference)?.mounts.some(({ name }) => name !== '' && this.#isPooled(name)) === true)
-      await this.#faults.errorOf('pool');
+    if (this.#usesPool(reference)) await this.#faults.errorOf('pool');
     const container = this.get(reference);
     if (isLive(container)) this.#containers.signal(container);
     await this.wait(reference);
+  }
+
+  /** Such a container's processes cannot end while the pool hangs. Killed ones run no more, but their exit is not reported either. */
+  #usesPool(reference: string): boolean {
+    return this.find(reference)?.mounts.some(({ name }) => name !== '' && this.#isPooled(name)) === true;
   }
 
   /** A `SimulatedPool` holds the volume, or a `FakePool` has marked it. */
@@ -199,6 +202,12 @@ export class FakeRuntime implements WorkerRuntime {
     this.#containers.exit(container.id, 137);
   }
 
+  async killAll(reference: string): Promise<void> {
+    await this.#perform('kill all processes of', reference, 5);
+    await this.#faults.use('runtime');
+    this.#containers.exit(this.get(reference).id, 137);
+  }
+
   async rewriteFiles(reference: string): Promise<void> {
     await this.#perform('rewrite the files of', reference, 5);
     this.#containers.note(this.get(reference), 'rewrite');
@@ -223,7 +232,9 @@ export class FakeRuntime implements WorkerRuntime {
     const unsubscribe = this.subscribe((event) => {
       if (event.action === 'die' && event.containerId === container.id) resolve(event.container);
     });
-    return (signal === undefined ? promise : untilAborted(promise, signal)).finally(unsubscribe);
+    const exit = await (signal === undefined ? promise : untilAborted(promise, signal)).finally(unsubscribe);
+    if (exit.exitCode === 137 && this.#usesPool(container.id)) await this.#faults.errorOf('pool');
+    return exit;
   }
 
   async processEnd(pid: number): Promise<void> {

@@ -62,8 +62,8 @@ for (const [fault, maxAgeSeconds, failsOver] of [
   ['is read-only', 15, true],
   ['is read-only', 300, true],
   ['hangs', 15, false],
-  ['hangs', 60, false],
-  ['hangs', 85, true],
+  ['hangs', 30, false],
+  ['hangs', 45, true],
   ['hangs', 300, true],
 ] as const)
   test(`a failover from a pool that ${fault} reports all of its loss, and any excess over ${maxAgeSeconds}s`, async (t) => {
@@ -77,7 +77,7 @@ for (const [fault, maxAgeSeconds, failsOver] of [
     if (lastFailover === undefined) return assert.match(failoverError, /max-age/);
     assert.ok(lost > 0 && lost <= Math.ceil(lastFailover.lostMs / 1000), `${lost} rows, ${lastFailover.lostMs} ms`);
     const { cause } = notified.payloads().find(({ kind }) => kind === 'failover') ?? assert.fail();
-    assert.equal(cause.includes('although tallship.failover.max-age'), maxAgeSeconds <= 85, cause);
+    assert.equal(cause.includes('although tallship.failover.max-age'), maxAgeSeconds === 15, cause);
   });
 
 for (const phaseSeconds of [0, 5, 10])
