@@ -17,6 +17,7 @@ import { DeadConnections } from './connections/dead-connections.ts';
 import type { Context } from './context.ts';
 import { detourDevice } from './detours/addressing.ts';
 import { Detours } from './detours/detours.ts';
+import { hasDetours } from './detours/plan.ts';
 import { Transit, transitNamespace } from './detours/transit.ts';
 import { ImportedPorts } from './ports/imported-ports.ts';
 import { Firewall } from './firewall/firewall.ts';
@@ -143,6 +144,7 @@ export class HostNetwork implements ContainerNetwork {
         ...[...model.networks.values()].filter(isBridge).map(({ device }) => device),
         ...[...model.networks.values()].filter(isRouted).map(uplinkPortOf),
         ...(model.cluster().self === undefined ? [] : [ingressDevice]),
+        ...(hasDetours(model.cluster()) ? [detourDevice] : []),
       ],
       inputs: [
         changes.cluster,

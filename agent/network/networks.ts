@@ -7,6 +7,7 @@ import { subnetsOverlap } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { bridgeNameOption, iccOption } from '../../proto/model/network/network-options.ts';
 import { createLink, hasIpv6 } from '../host/index.ts';
+import { detourDevice } from './detours/addressing.ts';
 import type { BaseContext } from './base-context.ts';
 import { selectPeers } from './namespaces/increments.ts';
 import { familyOf, parseSubnet, parseSubnets, subnetHas, type Family } from './ip.ts';
@@ -284,6 +285,7 @@ export class Networks {
     if (driver === 'macvlan') return this.#parent(options['parent'] ?? '');
     if (driver !== 'bridge') return '';
     const wanted = options[bridgeNameOption] ?? `ts-${randomBytes(6).toString('hex').slice(0, 11)}`;
+    if (wanted === detourDevice) throw new AppError('invalid', `bridge name ${wanted} is reserved`);
     const taken = [...this.#model.networks.values()].some((network) => network.device === wanted && network.id !== id);
     if (taken || wanted.length > deviceNameMax || !/^[\w.-]+$/.test(wanted))
       throw new AppError(

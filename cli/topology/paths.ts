@@ -42,7 +42,7 @@ export function pathProblem(topology: Topology, path: HostPath): string | undefi
   return `MTU black hole: packets above ${mtu} bytes do not reach ${to} ${over}, and the path MTU could not be lowered; allow ICMP on the loopback interface, or lower the host's MTU`;
 }
 
-function describeDetour({ hosts }: Topology, { detourNodeId }: PathHealth): string | undefined {
+export function describeDetour({ hosts }: Topology, { detourNodeId }: PathHealth): string | undefined {
   if (detourNodeId === undefined) return undefined;
   const via = hosts.find(({ nodeId }) => nodeId === detourNodeId)?.name ?? 'another node';
   return `overlay networks take a detour through ${via}`;

@@ -18,8 +18,8 @@ import { PortRegistry } from './port-registry.ts';
 
 /** The lowest VXLAN network identifier (VNI) that is allocated. Other software on the hosts tends to use lower VNIs. */
 const vniFirst = 4096;
-/** A network sends multicast with its VNI plus 2 ** 23, and the agents use the two highest VNIs themselves. */
-const vniLast = 2 ** 23 - 3;
+/** A network sends multicast with its VNI plus 2 ** 23, and the agents use the four highest VNIs themselves. */
+const vniLast = 2 ** 23 - 5;
 const nodeNumberLast = 65_534;
 const proxyInputs: ReadonlySet<string> = new Set(['SERVICE', 'NODE', 'NETWORK', 'INGRESS_SETTINGS']);
 const adviceInputs: ReadonlySet<string> = new Set(['SERVICE', 'NODE', 'NETWORK', 'CLUSTER']);

@@ -1,5 +1,5 @@
 import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
-import { canonical, familyOf } from '../ip.ts';
+import { canonical, type Family } from '../ip.ts';
 
 /** PURE. The names and addresses at the two ends of a detour. */
 
@@ -13,14 +13,12 @@ export interface Detour {
 }
 
 export const detourDevice = 'ts-detour';
-export const detourPrefixLengths = { ipv4: 16, ipv6: 112 } as const;
+/** The VNIs of the two legs of a detour. They lie below those of the routing mesh and of the agent's test for VXLAN support. */
+export const detourVnis = { toTransit: 0xfffffc, toEnd: 0xfffffd } as const;
 
-/**
- * A node's address on `detourDevice`, in the family of `local`, because a VXLAN interface sends only to that family. The IPv4 addresses
- * come from the reserved 240.0.0.0/4.
- */
-export function detourAddressOf({ number }: NodeNetwork, local: string): string {
-  return familyOf(local) === 'ipv4'
+/** A node's address on `detourDevice`. The IPv4 addresses come from the reserved 240.0.0.0/4. */
+export function detourAddressOf({ number }: NodeNetwork, family: Family): string {
+  return family === 'ipv4'
     ? `247.85.${number >> 8}.${number & 0xff}`
     : canonical(`fd74:7364:6574::${number.toString(16)}`);
 }

@@ -129,9 +129,9 @@ after(async () => {
   await lab.stop();
 });
 
-test('connections to the only task outlast a dead link, and the detour is removed afterwards', async () => {
+test('connections to the only task outlast a dead link, and its route is removed afterwards', async () => {
   await outlastDeadLink(() => cutLink(lab, 1, 2));
-  await eventually(async () => assert.doesNotMatch(await shell(host(1).namespace, 'ip link'), /ts-detour/), limitMs);
+  await eventually(async () => assert.doesNotMatch(await shell(host(1).namespace, 'ip route'), /ts-detour/), limitMs);
 });
 
 test('so they do if only one direction is dead, and the hosts filter by reverse path', async () => {
@@ -156,6 +156,27 @@ test('a detour changes its node when that loses a link too, and ends when no way
   await shell(lab.router, 'iptables -I FORWARD -i h2 -j DROP');
   await expectPath(1, 2, /^down$/);
   await eventually(async () => assert.equal(await usesDetour(), false));
+});
+
+test('a peer whose agent stops during a detour is still heard when the link has returned', async () => {
+  await cutLink(lab, 1, 2);
+  await Promise.all([expectPath(1, 2, /^down node[34]$/), expectPath(2, 1, /^down node[34]$/)]);
+  assert.equal(await ask(box(1), '10.1.0.12', 80, limitMs), 'db 10.1.0.11');
+  await host(2).kill();
+  await healLinks(lab);
+  await eventually(async () => assert.doesNotMatch(await shell(host(1).namespace, 'ip route'), /ts-detour/), limitMs);
+  const answer = await ask(box(1), '10.1.0.12', 80).catch(String);
+  await host(2).start();
+  assert.equal(answer, 'db 10.1.0.11');
+});
+
+test("a detour is not taken if the peer's firewall drops VXLAN on it", async () => {
+  const rule = 'INPUT ! -i eth0 -p udp --dport 4789 -j DROP';
+  await cutLink(lab, 1, 2);
+  await expectPath(1, 2, /^down node[34]$/);
+  await shell(host(2).namespace, `iptables -I ${rule}`);
+  await expectPath(1, 2, /^down$/).finally(() => shell(host(2).namespace, `iptables -D ${rule}`));
+  await expectPath(1, 2, /^down node[34]$/);
 });
 
 test("a container cannot send into its host's detour", async () => {

@@ -5,13 +5,12 @@ import { encryptsAll, isEncrypted, peersById, transportOf, vxlanPortOf } from '.
 import type { Cluster } from '../namespaces/host-plan.ts';
 import { emptyNamespace, type LinkState, type NamespaceState } from '../namespaces/plan.ts';
 import type { NetworkRecord } from '../records.ts';
-import { detourAddressOf, detourDevice, detourMacOf, detourPrefixLengths, findDetour } from './addressing.ts';
+import { detourAddressOf, detourDevice, detourMacOf, detourVnis, findDetour } from './addressing.ts';
 import type { Detour } from './addressing.ts';
 
 /** PURE. Which detours to try, and the interfaces that carry them. README.md describes them. */
 
-/** The VNIs of the two legs of a detour. They lie just below that of the routing mesh. */
-const vnis = { toTransit: 0xfffffd, toEnd: 0xfffffe } as const;
+const prefixLengths = { ipv4: { subnet: 16, host: 32 }, ipv6: { subnet: 112, host: 128 } } as const;
 
 /** Whether this node takes detours and forwards those of others. That needs a third node. */
 export const hasDetours = ({ self, peers }: Cluster): boolean => self?.detours === true && peers.length > 1;
@@ -22,32 +21,42 @@ export function overlayVtepOf(cluster: Cluster, encrypted: boolean): (peer: Node
   return ({ nodeId, network }) =>
     findDetour(cluster.detours, { nodeId, encrypted }) === undefined
       ? vtepOf(network)
-      : detourAddressOf(network, local);
+      : detourAddressOf(network, familyOf(local));
+}
+
+/** Which transports carry overlay traffic on this node: `false` stands for clear VXLAN, and `true` for WireGuard. */
+export function transportsOf(cluster: Cluster, networks: Iterable<NetworkRecord>): boolean[] {
+  if (encryptsAll(cluster)) return [true];
+  return [...networks].some((network) => isEncrypted(network, cluster)) ? [false, true] : [false];
+}
+
+type Path = Pick<PathHealth, 'nodeId' | 'encrypted' | 'state'>;
+
+/** The paths in a state, except those to nodes that are down. */
+export function pathsIn(state: Path['state'], cluster: Cluster, paths: readonly Path[]): Path[] {
+  return paths.filter((path) => {
+    const peer = peersById(cluster.peers).get(path.nodeId);
+    return path.state === state && peer !== undefined && peer.down !== true;
+  });
 }
 
 /**
- * Chooses a detour for each dead link to a node that is not down. One that works is kept. Otherwise `pick` must choose at random: each end
- * chooses for its own direction, and a test passes only when both have chosen well.
+ * Chooses a detour for each dead link. One that works is kept, unless its first leg is lossy while another is not. Otherwise `pick` must
+ * choose at random: each end chooses for its own direction, and a test passes only when both have chosen well.
  */
 export function chooseDetours(
   cluster: Cluster,
-  paths: readonly Pick<PathHealth, 'nodeId' | 'encrypted' | 'state'>[],
+  paths: readonly Path[],
   pick: (nodeIds: readonly string[]) => string | undefined,
 ): Detour[] {
-  if (!hasDetours(cluster)) return [];
-  const usable = paths.filter(({ nodeId }) => {
-    const peer = peersById(cluster.peers).get(nodeId);
-    return peer !== undefined && peer.down !== true;
+  return pathsIn('down', cluster, paths).flatMap(({ nodeId, encrypted }) => {
+    const same = paths.filter((path) => path.encrypted === encrypted);
+    const up = pathsIn('up', cluster, same);
+    const candidates = (up.length > 0 ? up : pathsIn('lossy', cluster, same)).map((path) => path.nodeId);
+    const working = findDetour(cluster.detours, { nodeId, encrypted })?.viaId;
+    const viaId = candidates.find((id) => id === working) ?? pick(candidates);
+    return viaId === undefined ? [] : { nodeId, encrypted, viaId };
   });
-  const open = usable.filter(({ state }) => state === 'up' || state === 'lossy');
-  return usable
-    .filter(({ state }) => state === 'down')
-    .flatMap(({ nodeId, encrypted }) => {
-      const viaId =
-        findDetour(cluster.detours, { nodeId, encrypted })?.viaId ??
-        pick(open.filter((path) => path.encrypted === encrypted).map((path) => path.nodeId));
-      return viaId === undefined ? [] : { nodeId, encrypted, viaId };
-    });
 }
 
 function tunnelLink(cluster: Cluster, encrypted: boolean, name: string, vni: number): LinkState {
@@ -56,37 +65,50 @@ function tunnelLink(cluster: Cluster, encrypted: boolean, name: string, vni: num
   return { name, kind: 'vxlan', mtu, up: true, master: '', mac: '', vxlan };
 }
 
-/** This node's end of the clear or of the encrypted detours, in the namespace that has the overlays' VXLAN sockets. */
+/**
+ * This node's end of the clear or of the encrypted detours, in the namespace that has the overlays' VXLAN sockets. It receives even without
+ * a detour of its own, because a peer whose agent has stopped goes on using one.
+ */
 export function endState(cluster: Cluster, encrypted: boolean, detours: readonly Detour[]): NamespaceState {
   const { self, peers } = cluster;
-  const ways = detours.flatMap((detour) => {
-    const [peer, via] = [detour.nodeId, detour.viaId].map((id) => peersById(peers).get(id)?.network);
-    return detour.encrypted === encrypted && peer !== undefined && via !== undefined ? { peer, via } : [];
+  if (self === undefined) return emptyNamespace;
+  const ways = detours.flatMap(({ nodeId, viaId }) => {
+    const [peer, via] = [nodeId, viaId].map((id) => peersById(peers).get(id)?.network);
+    return peer === undefined || via === undefined ? [] : { peer, via };
   });
-  if (self === undefined || ways.length === 0 || (!encrypted && encryptsAll(cluster))) return emptyNamespace;
   const { local, vtepOf } = transportOf(cluster, encrypted);
-  const device = detourDevice;
+  const [device, family] = [detourDevice, familyOf(local)];
+  // Route the peers' subnet only while it is needed, because the host's own network may use it too.
+  const scope = ways.length > 0 ? 'subnet' : 'host';
+  const toTransit = { device, vni: detourVnis.toTransit };
   return {
     ...emptyNamespace,
-    links: [{ ...tunnelLink(cluster, encrypted, device, vnis.toEnd), mac: detourMacOf(self.network) }],
-    addresses: [{ device, address: `${detourAddressOf(self.network, local)}/${detourPrefixLengths[familyOf(local)]}` }],
-    neighbours: ways.map(({ peer }) => ({ device, address: detourAddressOf(peer, local), mac: detourMacOf(peer) })),
-    tunnels: ways.map(({ peer, via }) => ({ device, mac: detourMacOf(peer), vtep: vtepOf(via), vni: vnis.toTransit })),
+    links: [{ ...tunnelLink(cluster, encrypted, device, detourVnis.toEnd), mac: detourMacOf(self.network) }],
+    // The probes ask for the IPv4 address in any case.
+    addresses: [...new Set(['ipv4', family] as const)].map((one) => ({
+      device,
+      address: `${detourAddressOf(self.network, one)}/${prefixLengths[one][scope]}`,
+    })),
+    neighbours: ways.map(({ peer }) => ({ device, address: detourAddressOf(peer, family), mac: detourMacOf(peer) })),
+    tunnels: ways.map(({ peer, via }) => ({ ...toTransit, mac: detourMacOf(peer), vtep: vtepOf(via) })),
   };
 }
 
 /** The namespace in which this node forwards the detours of its peers. It has a bridge with one port for each transport in use. */
 export function transitState(cluster: Cluster, networks: Iterable<NetworkRecord>): NamespaceState {
   if (cluster.self === undefined) return emptyNamespace;
-  const hasEncrypted = encryptsAll(cluster) || [...networks].some((network) => isEncrypted(network, cluster));
-  const parts = [...(encryptsAll(cluster) ? [] : [false]), ...(hasEncrypted ? [true] : [])].map((encrypted) => {
+  const parts = transportsOf(cluster, networks).map((encrypted) => {
     const device = encrypted ? 'encrypted' : 'clear';
     const { mtu, vtepOf } = transportOf(cluster, encrypted);
     const bridge: LinkState = { name: `br-${device}`, kind: 'bridge', mtu, up: true, master: '', mac: '' };
-    const port = { ...tunnelLink(cluster, encrypted, device, vnis.toTransit), master: bridge.name, hairpin: true };
+    const port = {
+      ...tunnelLink(cluster, encrypted, device, detourVnis.toTransit),
+      master: bridge.name,
+      hairpin: true,
+    };
     const tunnels = cluster.peers
       .filter(({ network }) => network.vtepAddress !== '')
-      .map(({ network }) => ({ device, mac: detourMacOf(network), vtep: vtepOf(network), vni: vnis.toEnd }));
+      .map(({ network }) => ({ device, mac: detourMacOf(network), vtep: vtepOf(network), vni: detourVnis.toEnd }));
     return { links: [bridge, port], tunnels };
   });
   return {

@@ -4,7 +4,7 @@ import { droppingRule, lostInTransit, notSent, risenCounter, withHandshake, type
 import type { Trace } from './draw-trace.ts';
 import { countPackets, type Hop } from './hops.ts';
 import { dataPathPortOf, hostNamed, supportsDiagnosis } from '../model.ts';
-import { pathProblem, type HostPath, type Tunnel } from '../paths.ts';
+import { describeDetour, pathProblem, type HostPath, type Tunnel } from '../paths.ts';
 import { hostEndpoint } from './trace-path.ts';
 
 /** How many marked packets are sent in each direction between two nodes. Counting them at both ends shows where the path loses them. */
@@ -58,7 +58,10 @@ function conclude({ topology }: Agents, path: HostPath, found: readonly Diagnosi
   if (path.state === 'lossy')
     return { cause: 'loss', reason: [symptom, ...new Set(found.map(({ reason }) => reason))].join('; ') };
   const best = mostSpecific(found);
-  if (best !== undefined) return withHandshake(topology, path, best);
+  if (best !== undefined) {
+    const diagnosis = withHandshake(topology, path, best);
+    return { ...diagnosis, reason: [diagnosis.reason, describeDetour(topology, path)].filter(Boolean).join('; ') };
+  }
   return { cause: path.state === 'up' ? 'mtu' : 'unknown', reason: symptom };
 }
 
