@@ -8,6 +8,7 @@ import { checkpointProtocol } from '../proto/model/data/checkpoint-steps.ts';
 import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { probeTunnelAddress } from '../proto/model/cluster/host-probe.ts';
+import { endLeaseProtocol } from '../proto/model/cluster/lease-end.ts';
 import { revokeProtocol } from '../proto/model/cluster/standby-renewal.ts';
 import { withSeen, type Seen } from '../proto/model/cluster/with-seen.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/stacks/one-off.ts';
@@ -134,9 +135,8 @@ export class WorkerNode {
       return this.monitor.checkOnFailure(this.#replicas.run(step, streams));
     });
     this.#promises = new Promises(options.clock);
-    this.steps.handle(revokeProtocol, ({ ownerId, taskId }, { signal }) =>
-      taskId === undefined ? this.#promises.revoke(ownerId, signal) : this.worker.endLease(taskId),
-    );
+    this.steps.handle(revokeProtocol, ({ ownerId }, { signal }) => this.#promises.revoke(ownerId, signal));
+    this.steps.handle(endLeaseProtocol, async ({ taskId }) => this.worker.endLease(taskId));
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),

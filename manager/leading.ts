@@ -5,6 +5,7 @@ import { cloneProtocol } from '../proto/model/data/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/data/delete-volume.ts';
 import { dnsHookProtocol } from '../proto/model/routes/provider-hooks.ts';
 import { prefetchProtocol } from '../proto/model/images/prefetch.ts';
+import { endLeaseProtocol } from '../proto/model/cluster/lease-end.ts';
 import { revokeProtocol } from '../proto/model/cluster/standby-renewal.ts';
 import { replicationProtocol } from '../proto/model/data/replication-steps.ts';
 import { restoreProtocol } from '../proto/model/backups/restore.ts';
@@ -140,6 +141,7 @@ export function startLeading({
     steps: relay.steps(replicationProtocol),
     prefetchSteps: relay.steps(prefetchProtocol),
     revokeSteps: relay.steps(revokeProtocol),
+    endLeaseSteps: relay.steps(endLeaseProtocol),
   };
   const restoring = { ...common('restores'), steps: relay.steps(restoreProtocol), writer: stackWriter(raft) };
   const statsSource = stats && {

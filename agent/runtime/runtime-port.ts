@@ -127,8 +127,8 @@ export interface Runtime {
   /** Replaces the configured stop timeout for a stop that begins within `validMs`. */
   overrideStopTimeout(ref: string, timeoutMs: number, validMs: number): void;
   kill(ref: string, signal?: string): Promise<void>;
-  /** Sends SIGKILL to every process of a container. It takes no lock, saves nothing and awaits no exit, so it works while a disk hangs. */
-  killAll(ref: string): Promise<void>;
+  /** Sends SIGKILL to every process of a container. It touches no disk and awaits no exit, so it works while a disk hangs. */
+  killAll(ref: string): void;
   restart(ref: string, options?: { readonly signal?: string; readonly timeoutMs?: number }): Promise<void>;
   pause(ref: string): Promise<void>;
   unpause(ref: string): Promise<void>;

@@ -12,7 +12,7 @@ import type { ContainerConfig, FileSpec } from './config.ts';
 import { resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './files/container-files.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
-import { runOciCommand } from './processes/conmon.ts';
+import { killAll } from './processes/kill-all.ts';
 import { resizeTerminal } from './processes/resize-terminal.ts';
 import { copyIn } from './files/copy-in.ts';
 import { copyOut } from './files/copy-out.ts';
@@ -116,8 +116,8 @@ export class ContainerRuntime implements Runtime {
     await this.#lifecycle.kill(entry, number);
   }
 
-  async killAll(ref: string): Promise<void> {
-    await runOciCommand(this.#context.tools, 'kill', '--all', this.#entry(ref).id, 'KILL');
+  killAll(ref: string): void {
+    killAll(this.#context, this.#entry(ref));
   }
 
   async restart(ref: string, options: StopOptions = {}): Promise<void> {

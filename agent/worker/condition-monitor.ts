@@ -19,7 +19,7 @@ export interface ConditionMonitorOptions {
   readonly hostTests: () => readonly HostTest[];
   /** Keeps the conditions for the next agent, until a reboot. It is in memory, so it does not hang with a disk. */
   readonly runDirectory: string;
-  /** Whether a task's volume fails over from this host automatically, and so waits for a failed test. */
+  /** Whether an automatic failover depends on the tests, which then run more often. */
   readonly hasFailover: () => boolean;
   readonly onChange: () => void;
   readonly clock: Clock;

@@ -46,7 +46,7 @@ export interface TaskPorts {
    * The lease of a task that may run only while the leader renews it. The task's final status frees the lease, so that status must not be
    * reported while the container runs.
    */
-  readonly fence?: Pick<Fence, 'leaseFile' | 'explains' | 'hold' | 'leave' | 'release'> | undefined;
+  readonly fence?: Pick<Fence, 'leaseFile' | 'explains' | 'hold' | 'leave' | 'expire' | 'release'> | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }

@@ -270,6 +270,7 @@ describe('TaskRunner', () => {
       leaseFile: '',
       hold: async () => undefined,
       leave: mock.fn(),
+      expire: () => undefined,
       release: mock.fn(),
       explains: () => false,
     };

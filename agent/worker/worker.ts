@@ -147,16 +147,16 @@ export class Worker {
       if (new Fence(task.id, this.#options).remainingMs <= stopMsMaxOf(task)) void this.#runners.get(task.id)?.stop();
   }
 
-  /** Does at once what the expiry of a task's lease would do. Once it has resolved, the task runs no more, although it may never exit. */
-  async endLease(taskId: string): Promise<void> {
+  /** Does at once what the expiry of a task's lease would do. */
+  endLease(taskId: string): void {
     const { runtime } = this.#options;
     const runner = this.#runners.get(taskId);
     const container = runner && runtime.find(containerNameOf(runner.task));
     // A container that is being started may have passed the check of its lease, and would miss the signal.
     if (runner?.fence === undefined || container === undefined || !isLive(container))
       throw new AppError('failedPrecondition', `task ${taskId} does not run under a lease`);
-    runner.fence.release();
-    await runtime.killAll(container.id);
+    runner.fence.expire();
+    runtime.killAll(container.id);
   }
 
   /** Whether a running task's lease could expire during a slow restart of the agent. */

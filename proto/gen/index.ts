@@ -124,6 +124,8 @@ import type * as DomainRoute_ from './tallship/v1/DomainRoute.ts';
 import type * as DumpCommand_ from './tallship/v1/DumpCommand.ts';
 import type * as DumpEnd_ from './tallship/v1/DumpEnd.ts';
 import type * as DumpMount_ from './tallship/v1/DumpMount.ts';
+import type * as EndLeaseStepRequest_ from './tallship/v1/EndLeaseStepRequest.ts';
+import type * as EndLeaseStepResponse_ from './tallship/v1/EndLeaseStepResponse.ts';
 import type * as Endpoint_ from './tallship/v1/Endpoint.ts';
 import type * as EndpointRequest_ from './tallship/v1/EndpointRequest.ts';
 import type * as EnvironmentSource_ from './tallship/v1/EnvironmentSource.ts';
@@ -647,6 +649,8 @@ export interface MessageTypes {
   DumpCommand: { input: DumpCommand_.DumpCommandInput; output: DumpCommand_.DumpCommand };
   DumpEnd: { input: DumpEnd_.DumpEndInput; output: DumpEnd_.DumpEnd };
   DumpMount: { input: DumpMount_.DumpMountInput; output: DumpMount_.DumpMount };
+  EndLeaseStepRequest: { input: EndLeaseStepRequest_.EndLeaseStepRequestInput; output: EndLeaseStepRequest_.EndLeaseStepRequest };
+  EndLeaseStepResponse: { input: EndLeaseStepResponse_.EndLeaseStepResponseInput; output: EndLeaseStepResponse_.EndLeaseStepResponse };
   Endpoint: { input: Endpoint_.EndpointInput; output: Endpoint_.Endpoint };
   EndpointRequest: { input: EndpointRequest_.EndpointRequestInput; output: EndpointRequest_.EndpointRequest };
   EnvironmentSource: { input: EnvironmentSource_.EnvironmentSourceInput; output: EnvironmentSource_.EnvironmentSource };

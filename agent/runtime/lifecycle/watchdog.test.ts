@@ -40,7 +40,7 @@ if (inOwnMounts(import.meta.filename)) {
     const childOf = (): string => readTextIfReadable(`/proc/${pid}/task/${pid}/children`)?.trim() ?? '';
     await pollUntil(systemClock, { periodMs: 5, timeoutMs: 10_000 }, () => childOf() !== '');
     const child = childOf();
-    await runtime.killAll(id);
+    runtime.killAll(id);
     assert.equal((await runtime.wait(id)).exitCode, 137);
     assert.equal(readTextIfReadable(`/proc/${child}/cmdline`) ?? '', '');
   });

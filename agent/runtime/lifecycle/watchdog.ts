@@ -61,7 +61,8 @@ export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, con
   spawnProcess('sh', ['-c', script, 'lease-watchdog', ...args], {
     newSession: true,
     cwd: '/',
-    env: environment({ MARK: inUseMarker }),
+    // crun would otherwise create a file in /tmp when it starts, and so wait for a disk that hangs.
+    env: environment({ MARK: inUseMarker, _LIBCONTAINER_STATEDIR: dirname(leaseFile) }),
   });
   if (readDeadline(leaseFile) <= uptimeMs()) {
     throw new AppError('failedPrecondition', 'the container belongs to a fenced task that holds no lease');

@@ -134,10 +134,14 @@ export async function oomKills(context: Context, entry: ContainerEntry): Promise
   return (await readPairs(join(cgroupRoot, ...file)))['oom_kill'] ?? 0;
 }
 
+/** The cgroup that lists a container's processes. */
+export function processCgroupOf(context: Context, entry: ContainerEntry): string {
+  return join(cgroupRoot, context.facts.cgroupMode === 'v2' ? '' : 'pids', cgroupPathOf(context, entry));
+}
+
 /** The host PIDs of all of a container's processes. */
 export async function processIds(context: Context, entry: ContainerEntry): Promise<number[]> {
-  const path = cgroupPathOf(context, entry);
-  const directory = context.facts.cgroupMode === 'v2' ? join(cgroupRoot, path) : join(cgroupRoot, 'pids', path);
+  const directory = processCgroupOf(context, entry);
   return (await readText(join(directory, 'cgroup.procs'))).split('\n').filter(Boolean).map(Number);
 }
 

@@ -94,6 +94,12 @@ export class Fence {
     this.#standbys?.stop();
   }
 
+  /** Stops renewing, and moves the deadline to now. */
+  expire(): void {
+    this.leave();
+    writeDeadline(this.leaseFile, uptimeMs());
+  }
+
   /** Stops renewing and deletes the lease file, because the task has ended and its containers must not start again. */
   release(): void {
     this.leave();

@@ -14,8 +14,7 @@ import {
 } from '../../../proto/model/cluster/outage.ts';
 import { isAgentStopped } from '../../../proto/model/cluster/shutdown.ts';
 import { explainLastingLease } from '../../../proto/model/cluster/standby-renewal.ts';
-import { describeFault } from '../../../proto/model/health/faults/fault.ts';
-import { faultFields } from '../../../proto/model/health/recorded-faults.ts';
+import { fencedOff } from '../../../proto/model/cluster/lease-end.ts';
 import { AppError, NotLeaderError } from '../../../proto/rpc/index.ts';
 import { partsForTask, type View } from '../../store/index.ts';
 import { findLeaseRival } from './lease-rival.ts';
@@ -86,7 +85,7 @@ export class Leases {
       const held = task.standbySets?.sets.find(({ sequence }) => sequence === standbySequence);
       return { durationMs: 0, refusal: 'the node is down', ...withStandbys(held, leaseMsOf(task), view) };
     }
-    // A task that hangs on a sick node never reports its end, so only the expiry of its lease can show that it no longer writes.
+    // A task that hangs on a sick node never reports its end, so only the end of its lease can show that it no longer writes.
     if (!isWanted(task) && mayHang(view.get('NODE', nodeId), partsForTask(task, view)))
       return { durationMs: 0, refusal: 'the node is sick' };
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
@@ -199,12 +198,7 @@ export class Leases {
       await store.update((tx) => {
         const task = unfinished(tx.get('TASK', taskId));
         if (task === undefined || this.#isStopped) return;
-        const fault = { kind: 'fenced', params: {} } as const;
-        const reason = { message: 'fenced', error: describeFault(fault), ...faultFields(fault) };
-        tx.patch('TASK', taskId, {
-          desiredState: task.desiredState === 'REMOVE' ? 'REMOVE' : 'SHUTDOWN',
-          status: { ...task.status, ...reason, state: 'SHUTDOWN', healthy: false, atMs: clock.now() },
-        });
+        tx.patch('TASK', taskId, fencedOff(task, clock.now()));
       });
       this.#holders.delete(taskId);
     } catch (error) {

@@ -31,7 +31,7 @@ import { beginFinalPass, jobBlockingMove, remainingTasks, switchCopies } from '.
 
 export interface MoverOptions extends StepPorts<MoveStep, MoveReply> {
   readonly log: Log;
-  readonly replication: Pick<JobContext, 'steps' | 'prefetchSteps' | 'revokeSteps'>;
+  readonly replication: Pick<JobContext, 'steps' | 'prefetchSteps' | 'revokeSteps' | 'endLeaseSteps'>;
   readonly tryPlacement: TryPlacement;
 }
 

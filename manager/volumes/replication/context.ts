@@ -1,4 +1,5 @@
 /** The dependencies of the replication jobs. */
+import type { EndLeaseStepRequest } from '../../../proto/gen/tallship/v1/EndLeaseStepRequest.ts';
 import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { RevokeStepRequest } from '../../../proto/gen/tallship/v1/RevokeStepRequest.ts';
@@ -16,11 +17,13 @@ import type { Transaction, TryPlacement } from '../../store/index.ts';
 import { runStep as runNodeStep, untilStored, whenConnected, type StepPorts } from '../../store/jobs.ts';
 import { reportsAll } from '../inventory/node-inventory.ts';
 import { keepSetAside } from '../kept/table.ts';
+import { openRequest } from './open-requests.ts';
 import { edit, hostnameOf, keptName, withKept } from './state.ts';
 
 export interface ReplicationPorts extends StepPorts<ReplicationStep, ReplicationReply> {
   readonly prefetchSteps: Steps<PrefetchStep, unknown>;
   readonly revokeSteps: Steps<RevokeStepRequest, unknown>;
+  readonly endLeaseSteps: Steps<EndLeaseStepRequest, unknown>;
   readonly tryPlacement: TryPlacement;
 }
 
@@ -38,8 +41,12 @@ export function runStep(
   durationMs = stepMsMax,
 ): Promise<ReplicationReply> {
   const { store, clock, signal } = context;
-  return whenConnected(() => runNodeStep(context, [{ nodeId, step }], durationMs, signal), clock, signal).catch(
-    (error: unknown) => rethrowNamed(error, `the leader has no connection to ${hostnameOf(store.view(), nodeId)}`),
+  const run = async (): Promise<ReplicationReply> => {
+    using _open = openRequest(store.view(), { nodeId, step }, clock.now());
+    return await runNodeStep(context, [{ nodeId, step }], durationMs, signal);
+  };
+  return whenConnected(run, clock, signal).catch((error: unknown) =>
+    rethrowNamed(error, `the leader has no connection to ${hostnameOf(store.view(), nodeId)}`),
   );
 }
 

@@ -59,6 +59,8 @@ import {
 } from './state.ts';
 
 const retryMs = 10_000;
+/** How long a disk that works may stall. */
+const stallMsMax = 20_000;
 
 export interface Target {
   readonly nodeId: string;
@@ -204,8 +206,9 @@ function graceEndMs(group: Group, { takenAtMs }: Target, nowMs: number): number 
   const lostAtMs = Math.max(...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs)));
   // Tasks that run on an owner whose new snapshots keep arriving have a pool that works, whatever its test says.
   if (runsWhileSick(group) && takenAtMs >= lostAtMs) return pastTime(takenAtMs, nowMs) + intervalMs + leaseMs;
-  // A pool that hangs has been failing to deliver a snapshot since before its test's deadline.
-  const sinceMs = ownerHangs(group) ? Math.min(lostAtMs, unansweredSinceMs(group)) : lostAtMs;
+  // The test's deadline passes later than a stall may last. A step that has been unanswered as well shows that the pool was not just slow.
+  const stalledAtMs = ownerHangs(group) ? unansweredSinceMs(view, group.sources) + stallMsMax : Infinity;
+  const sinceMs = Math.min(lostAtMs, stalledAtMs);
   // Give the owner the duration of a lease to come back, even if it stopped its tasks without telling the leader and holds no lease.
   if (!isFast) return sinceMs + leaseMs;
   // A fast failover's lease ends sooner than a host can reboot, so it waits only for an owner that may still send its last writes.

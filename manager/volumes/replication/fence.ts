@@ -241,10 +241,8 @@ export function lastStandbyRenewalMs({ view, ownerId, members }: Group, nowMs: n
  * it is sent.
  */
 export function denyLeases(tx: Transaction, group: Group): void {
-  for (const task of tasksOf(group).filter(needsLease)) markFenced(tx, task);
-}
-
-/** Records the end of a task that cannot run any more, although its node has not reported that. */
-export function markFenced(tx: Transaction, { id, status }: Task): void {
-  tx.patch('TASK', id, { status: { ...status, state: 'SHUTDOWN', message: 'fenced', healthy: false, atMs: tx.nowMs } });
+  for (const { id, status } of tasksOf(group).filter(needsLease))
+    tx.patch('TASK', id, {
+      status: { ...status, state: 'SHUTDOWN', message: 'fenced', healthy: false, atMs: tx.nowMs },
+    });
 }

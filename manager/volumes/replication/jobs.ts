@@ -2,6 +2,7 @@
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { holdsCopy, isUnderway } from '../../../proto/model/backups/restore.ts';
+import { fencedOff } from '../../../proto/model/cluster/lease-end.ts';
 import { holdsLease } from '../../../proto/model/cluster/outage.ts';
 import { hasBadDisk, sicknessOf } from '../../../proto/model/health/conditions.ts';
 import type { Task } from '../../../proto/model/index.ts';
@@ -13,7 +14,7 @@ import { cleanUp } from './cleanup.ts';
 import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
-import { hasNoWriter, markFenced, mayRenew } from './fence.ts';
+import { hasNoWriter, mayRenew } from './fence.ts';
 import {
   canSend,
   explainBusy,
@@ -78,17 +79,18 @@ function stopDeadlineOf(group: Group, operation: string, fail: (tx: Transaction,
   return { key: `stop ${group.sources.join()} ${operation}`, run };
 }
 
-/** A job that has the owner kill a task which hangs on its pool. If the owner cannot, the task's lease expires as usual. */
+/** A job that has the owner kill a task which hangs on its pool. If the owner refuses, the task's lease expires as usual. */
 function endLeaseOf({ id: taskId, nodeId }: Task): Job {
   const run: Job['run'] = async (context) => {
     try {
-      await context.revokeSteps.run({ nodeId, step: { ownerId: nodeId, taskId } }, context.signal);
-    } catch {
-      return undefined;
+      await context.endLeaseSteps.run({ nodeId, step: { taskId } }, context.signal);
+    } catch (error) {
+      if (toAppError(error).code === 'failedPrecondition') return undefined;
+      throw error;
     }
     await update(context, (tx) => {
       const task = tx.get('TASK', taskId);
-      if (task !== undefined && holdsLease(task)) markFenced(tx, task);
+      if (task !== undefined && holdsLease(task)) tx.patch('TASK', taskId, fencedOff(task, tx.nowMs));
     });
     return undefined;
   };

@@ -4,7 +4,6 @@ import { toAppError } from '../../../proto/rpc/index.ts';
 import { confirm } from './confirmations.ts';
 import { runStep, update, type JobContext } from './context.ts';
 import { groupOf, stoppedAtMsOf, type Group } from './group.ts';
-import { askOwner } from './open-requests.ts';
 import { Pace } from './pace.ts';
 import { standbysOf, withHealth } from './standbys.ts';
 import { createdAtMsOf, edit, standbyOn, withStandby } from './state.ts';
@@ -95,8 +94,7 @@ async function confirmIdle(
     return false;
   const askedAtMs = context.clock.now();
   // If the owner cannot answer, leave it to a whole round, which works with every agent and finds out which node is at fault.
-  const step = { type: 'inspect', names: sources, withTwin: true } as const;
-  const replicas = await askOwner(context, sources, () => runStep(context, ownerId, step)).then(
+  const replicas = await runStep(context, ownerId, { type: 'inspect', names: sources, withTwin: true }).then(
     (reply) => reply.replicas,
     () => undefined,
   );

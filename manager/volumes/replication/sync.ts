@@ -25,7 +25,6 @@ import {
   type Inspection,
   type StepContext,
 } from './context.ts';
-import { askOwner } from './open-requests.ts';
 import { withHealth } from './standbys.ts';
 import {
   createdAtMsOf,
@@ -208,8 +207,7 @@ class Round {
   }
 
   #onOwner<T>(work: () => Promise<T>): Promise<T> {
-    const { sources } = this.#request;
-    return this.#transfers.lock.run(`${this.#ownerId} ${sources.join()}`, () => askOwner(this.#context, sources, work));
+    return this.#transfers.lock.run(`${this.#ownerId} ${this.#request.sources.join()}`, work);
   }
 
   async #snapshot(

@@ -7,7 +7,7 @@ import { holdsLease } from './outage.ts';
 
 /**
  * Makes a standby node refuse to renew the leases of an owner node while the step runs. The step ends once every lease that the standby has
- * renewed for that owner must have expired. On the owner, the step ends one task's lease, and kills the task's processes.
+ * renewed for that owner must have expired.
  */
 export const revokeProtocol: StepProtocol<RevokeStepRequest, unknown> = {
   name: 'revoke',

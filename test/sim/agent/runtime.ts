@@ -202,9 +202,8 @@ export class FakeRuntime implements WorkerRuntime {
     this.#containers.exit(container.id, 137);
   }
 
-  async killAll(reference: string): Promise<void> {
-    await this.#perform('kill all processes of', reference, 5);
-    await this.#faults.use('runtime');
+  killAll(reference: string): void {
+    this.#faults.openFile();
     this.#containers.exit(this.get(reference).id, 137);
   }
 

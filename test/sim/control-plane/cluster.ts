@@ -34,6 +34,7 @@ import { fitsBeside, startScheduler, tryPlacement } from '../../../manager/sched
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes, volumeLeaseOf } from '../../../manager/volumes/index.ts';
+import { endLeaseProtocol } from '../../../proto/model/cluster/lease-end.ts';
 import { revokeProtocol } from '../../../proto/model/cluster/standby-renewal.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import { untilAborted } from '../../../proto/base/abort.ts';
@@ -211,6 +212,7 @@ export class SimulatedCluster {
       steps: this.replicas.steps,
       prefetchSteps: this.replicas.prefetchSteps,
       revokeSteps: relay.steps(revokeProtocol),
+      endLeaseSteps: relay.steps(endLeaseProtocol),
     };
     const proxies = { nodes: () => this.proxies?.() ?? [], changes: this.proxyChanges };
     const past = [...this.#pastStats];

@@ -1,6 +1,7 @@
 /** How soon a database leaves a pool that hangs, with the lease and the copy interval of a new cluster. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { sleep } from '../../../proto/base/index.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 async function create(t: TestContext, interval = '2s'): Promise<ReplicatedCluster> {
@@ -45,7 +46,7 @@ test('if the owner cannot kill the task, the failover waits until its lease has 
   const cluster = await create(t);
   cluster.agent(1).faults.hang('pool');
   await cluster.wait(30);
-  cluster.agent(1).faults.break('runtime', 'crun is missing');
+  cluster.agent(1).faults.break('runtime', 'EMFILE');
   const seconds = 30 + (await secondsUntilMoved(cluster));
   assert.ok(seconds > 41 && seconds < 50, `${seconds}s`);
 });
@@ -73,4 +74,19 @@ test('a pool whose test hangs while no copy is due keeps its database by deliver
   }
   assert.notEqual(cluster.record().ownerLostAtMs, undefined);
   assert.deepEqual([cluster.agent(1).running()[0]?.id, cluster.record().promotion], [task?.id, undefined]);
+});
+
+test('a pool whose steps take 10 s keeps its database when a test takes 34 s', async (t) => {
+  const cluster = await create(t);
+  const [task] = cluster.agent(1).running();
+  const delaysMs = [34_000];
+  cluster.sim.replicas.beforeStep = ({ type }) => type === 'snapshot' && sleep(cluster.sim.clock, 10_000);
+  cluster.agent(1).faults.slow('pool', () => delaysMs.shift() ?? 0);
+  let wasSick = false;
+  for (let second = 0; second < 90; second += 1) {
+    cluster.write(1, `row${second}`);
+    await cluster.wait(1);
+    wasSick ||= cluster.record().ownerLostAtMs !== undefined;
+  }
+  assert.deepEqual([wasSick, cluster.agent(1).running()[0]?.id], [true, task?.id]);
 });

@@ -62,8 +62,8 @@ for (const [fault, maxAgeSeconds, failsOver] of [
   ['is read-only', 15, true],
   ['is read-only', 300, true],
   ['hangs', 15, false],
-  ['hangs', 30, false],
-  ['hangs', 45, true],
+  ['hangs', 45, false],
+  ['hangs', 60, true],
   ['hangs', 300, true],
 ] as const)
   test(`a failover from a pool that ${fault} reports all of its loss, and any excess over ${maxAgeSeconds}s`, async (t) => {

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: node-steps.proto
+
+
+export interface EndLeaseStepResponseInput {
+}
+
+export interface EndLeaseStepResponse {
+}
