@@ -4,7 +4,6 @@ import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/mode
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../proto/model/backups/backups.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { withoutBucketTest } from '../legacy/backup-steps.ts';
 import type { View } from '../store/index.ts';
 import { runStep, untilStored, whenConnected, type StepPorts } from '../store/jobs.ts';
 import { currentNodes } from '../volumes/inventory/node-inventory.ts';
@@ -133,7 +132,7 @@ export class RepositoryClient {
     const node = store.view().get('NODE', nodeId);
     const repository = keysFor(node, this.#repository);
     const access = { repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
-    const call = { nodeId, step: { ...withoutBucketTest(node, action), ...access, isLinked } };
+    const call = { nodeId, step: { ...action, ...access, isLinked } };
     const problemOf = (): string => this.#problemOf(nodeId) || (isLinked ? this.#problemOf(serverId) : '');
     this.#signal.throwIfAborted();
     if (problemOf() !== '') throw new AppError('failedPrecondition', problemOf());
