@@ -20,7 +20,7 @@ import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.
 import { retryPreparationFor } from '../volumes/index.ts';
 import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
 import { forgetEarlierSpecs, needsOwnRevision, recordReplaced, versionConflictOf } from './data/replaced.ts';
-import { earlierFailureWarnings } from './data/revision-data.ts';
+import { earlierFailureWarnings, type RollbackTarget } from './data/revision-data.ts';
 import { copyConflictOf, mountWarningsOf } from './data/rollback-checks.ts';
 import { unreadableDatabases } from './data/upgrade.ts';
 import { markImporting } from './imports.ts';
@@ -139,7 +139,7 @@ export class DeploymentUpdate {
   }
 
   /** Replaces the remaining steps with those that restore `target`. Ends as failed if they would be refused. */
-  beginRollback(target: Revision, { withData = false } = {}): void {
+  beginRollback(target: RollbackTarget, { withData = false } = {}): void {
     const { view, nowMs } = this.#tx;
     const { revision } = target.summary;
     const unverified = this.#writer.unverified(view, target.stack, nowMs);
@@ -155,6 +155,7 @@ export class DeploymentUpdate {
       recorded: '',
       targetRevision: revision,
       ...(withData && clusterVersion(view) >= 6 && { isWithData: true }),
+      onlySources: [...(target.onlySources ?? [])],
       hasRouteDown: false,
     });
     this.#setStatus(rollingBack(this.#deployment, revision));

@@ -5,7 +5,7 @@ export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
 export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } from './data/checkpoints.ts';
 export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
-export { needsOwnRevision, rollbackWithData, versionConflictOf } from './data/replaced.ts';
+export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data/replacements.ts';
 export { copyConflictOf, hasMovedData } from './data/rollback-checks.ts';
 export { returnedSources } from './data/plan.ts';

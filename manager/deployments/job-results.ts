@@ -1,14 +1,13 @@
 /** Decides whether data that is restored already has the result of a job. */
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/images/content.ts';
 import { disposableSources, holdersOfResult, replacesTasks } from '../orchestrator/index.ts';
 import { graphOf, type StackGraph, type View } from '../store/index.ts';
 import { mounts } from '../volumes/inventory/spec-mounts.ts';
-import { dataOfRevision } from './data/revision-data.ts';
+import { dataOfRevision, type RollbackTarget } from './data/revision-data.ts';
 
 /** The jobs of a revision that had completed on the data that a rollback restores. A job that fills a disposable volume must run again. */
-export function completedOnCheckpoint(view: View, target: Revision, added: StackGraph['dependencies']): string[] {
+export function completedOnCheckpoint(view: View, target: RollbackTarget, added: StackGraph['dependencies']): string[] {
   const data = dataOfRevision(view, target);
   if (!('saved' in data)) return [];
   const graph = graphOf(view, target.stack, added);

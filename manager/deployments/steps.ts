@@ -2,7 +2,6 @@ import type { Change, ChangeInput } from '../../proto/gen/tallship/v1/Change.ts'
 import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import {
@@ -27,6 +26,7 @@ import { withDefaults } from '../../proto/rpc/index.ts';
 import { awaitedJobsAmong, clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { noDataPlan, planDeployData, planRollbackData, type DataPlan } from './data/plan.ts';
+import type { RollbackTarget } from './data/revision-data.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
 import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
 import { noRemainder, remainderOf, type Remainder } from './remainder.ts';
@@ -216,7 +216,7 @@ export function exitedTasks(view: View, service: Service): Task[] {
  * Plans the steps that restore a revision, without side effects. All services are written together, except the jobs that must wait for
  * their dependencies.
  */
-export function rollbackSteps(view: View, revision: Revision, options: StepOptions): Steps {
+export function rollbackSteps(view: View, revision: RollbackTarget, options: StepOptions): Steps {
   const { stack, services, networks, summary } = revision;
   const stored = storedStack(view, stack);
   const specs = services.map((spec) =>

@@ -7,11 +7,12 @@ import { askYesNo } from '../../base/prompt.ts';
 import type { Context } from '../../context.ts';
 import { ago } from '../../output/units.ts';
 import { formatTime } from '../backup/list.ts';
-import { clusterVersionOf } from '../shared/cluster-version.ts';
+import { clusterVersionOf, requireSupported } from '../shared/cluster-version.ts';
 import { listRevisions } from './revisions.ts';
 
 export interface DataFlags {
   readonly withData?: boolean;
+  readonly only?: string[];
   readonly force?: boolean;
   readonly detach?: boolean;
 }
@@ -33,18 +34,28 @@ export async function confirmCheckpoint(
   const choice = chooseRevision(stack, revisions, asked || defaultOf(stack, revisions));
   if ('code' in choice) throw new AppError(choice.code, choice.message);
   const { revision, checkpoint } = choice.target;
-  // Let the leader refuse a revision without a checkpoint, because it knows why there is none.
-  if (checkpoint === undefined) return { revision };
-  const when = (atMs: number): string => `${formatTime(atMs)} (${ago(atMs, io.clock.now())})`;
-  note(io, `Rolling stack ${stack} back to revision ${revision}, with its data:`);
-  for (const { subject, hostname, takenAtMs } of checkpoint.parts)
-    note(io, `  ${subject} on ${hostname}, as of ${formatTime(takenAtMs)}`);
-  note(io, `This discards the writes from ${when(checkpoint.takenAtMs)} until now.`);
+  const { only: onlySources } = flags;
+  if (onlySources !== undefined) {
+    await requireSupported(context, 'SubmitDeploymentRequest', { onlySources });
+    note(io, `Rolling stack ${stack} back to revision ${revision}, with only this part of its data:`);
+    for (const source of onlySources) note(io, `  ${source}`);
+    note(io, 'This discards its writes since the checkpoint. The other data stays as it is, and may not match it.');
+  } else if (checkpoint === undefined) {
+    // Let the leader refuse a revision without a checkpoint, because it knows why there is none.
+    return { revision };
+  } else {
+    const when = (atMs: number): string => `${formatTime(atMs)} (${ago(atMs, io.clock.now())})`;
+    note(io, `Rolling stack ${stack} back to revision ${revision}, with its data:`);
+    for (const { subject, hostname, takenAtMs } of checkpoint.parts)
+      note(io, `  ${subject} on ${hostname}, as of ${formatTime(takenAtMs)}`);
+    note(io, `This discards the writes from ${when(checkpoint.takenAtMs)} until now.`);
+  }
   note(io, 'The present data is set aside, and the command that returns to it is printed afterwards.');
   if (flags.force || !isTerminal(io.stdin)) return { revision };
-  for (const warning of checkpoint.warnings) note(io, `warning: ${warning}`);
+  const shownWarnings = onlySources === undefined ? (checkpoint?.warnings ?? []) : [];
+  for (const warning of shownWarnings) note(io, `warning: ${warning}`);
   if (!(await askYesNo(io, 'Continue?'))) throw new AppError('cancelled', 'nothing was rolled back');
-  return { revision, shownWarnings: checkpoint.warnings };
+  return { revision, shownWarnings };
 }
 
 /**

@@ -6,6 +6,7 @@ import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { repeated } from '../shared/repeated-option.ts';
 import { awaitStackProxies } from '../shared/urls.ts';
 import { loadStack } from './deploy/changes.ts';
 import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
@@ -23,6 +24,7 @@ export function rollbackCommand(context: Context): Command {
     .argument(...stackArgument)
     .argument('[revision]', 'number from `tsctl stack history` (default: the last earlier one that was healthy)')
     .option('--with-data', "restore the revision's checkpoint too, and set the present data aside")
+    .addOption(repeated('--only <source>', 'with --with-data: restore only this volume or directory (repeatable)'))
     .option('-f, --force', 'with --with-data: do not ask for confirmation');
   return withStackFlags(withRevisionFlags(command)).action(
     (first: string | undefined, second: string | undefined, flags: RevisionFlags & StackFlags & DataFlags) =>
@@ -30,6 +32,7 @@ export function rollbackCommand(context: Context): Command {
         const { stack, revision: asked } = await resolveRevision(context, flags, [first, second]);
         report.stack = stack;
         if (flags.force && !flags.withData) throw new AppError('invalid', '--force needs --with-data');
+        if (flags.only && !flags.withData) throw new AppError('invalid', '--only needs --with-data');
         const { revision: rollbackTo, shownWarnings = [] } = flags.withData
           ? await confirmCheckpoint(context, stack, asked, flags)
           : { revision: asked };
@@ -45,7 +48,7 @@ export function rollbackCommand(context: Context): Command {
             stack,
             rollbackTo,
             options: deploymentOptionsOf(flags),
-            ...(flags.withData && { withData: true }),
+            ...(flags.withData && { withData: true, onlySources: flags.only ?? [] }),
           });
           await followDeployment(context, status, { ...flags, shownWarnings }, report);
           if (!flags.detach) await awaitStackProxies(context, stack);

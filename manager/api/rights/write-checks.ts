@@ -146,7 +146,7 @@ function checkBuilds(view: View, credential: ScopedCredential, tags: readonly st
   if (refused !== undefined) throw denied(credential, `cannot ${describeImageWrite(refused)}`);
 }
 
-type Submission = Omit<SubmitDeploymentRequest, 'requestId' | 'options'> & {
+type Submission = Omit<SubmitDeploymentRequest, 'requestId' | 'options' | 'onlySources'> & {
   readonly options: Pick<SubmitDeploymentRequest['options'], 'rollbackOnFailure'>;
 };
 

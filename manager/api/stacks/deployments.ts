@@ -33,6 +33,7 @@ import {
   returnedSources,
   versionConflictOf,
   statusOf,
+  suggestRollbackWithData,
 } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
@@ -142,6 +143,7 @@ function problemsOf(request: SubmitDeploymentRequest): string[] {
         ]
       : []),
     ...(withData && rollbackTo === undefined ? ['only a rollback can restore a checkpoint'] : []),
+    ...(request.onlySources.length > 0 && !withData ? ['only a rollback with data can name the data to restore'] : []),
     ...(options.detach && (withData || (desired && asksForUpgrade(desired)) || desired?.copiesData)
       ? ['a deployment that replaces data cannot be detached']
       : []),
@@ -295,13 +297,14 @@ function startRemoval(
 }
 
 function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest, actor: string): void {
-  const { stack, rollbackTo = 0, withData = false } = request;
+  const { stack, rollbackTo = 0, withData = false, onlySources } = request;
   const history = takeOver(tx, raft, stack, { by: `a rollback by ${actor}`, keep: rollbackTo });
   const choice = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
   if ('code' in choice) throw new AppError(choice.code, choice.message);
   const { revision } = choice.target;
-  const target = tx.view.get('REVISION', `${stack}/${revision}`);
-  if (target === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
+  const stored = tx.view.get('REVISION', `${stack}/${revision}`);
+  if (stored === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
+  const target = { ...stored, onlySources };
   // Check for an upgrade first, because its refusal has the best advice.
   const versionConflict = versionConflictOf(tx.view, target, withData);
   if (versionConflict !== undefined) throw versionConflict;
@@ -327,7 +330,9 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   // Release 0.4.0 refuses a rollback whose data has moved, so scripts expect exit code 1 here, not 7.
   if (withData && hasMovedData(tx.view, target))
     throw new AppError('failedPrecondition', status.rollback?.error?.message ?? '');
-  const remedy = suggest(withData ? 'stack rollback --with-data' : 'stack rollback', stack, String(revision));
+  const remedy = withData
+    ? suggestRollbackWithData(stack, revision, onlySources)
+    : suggest('stack rollback', stack, String(revision));
   const lines = describeNextSteps([{ remedy, purpose: 'retry the rollback' }]);
   throw new RefusedRollback({ ...status, nextSteps: { lines } });
 }

@@ -4,7 +4,6 @@ import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointIt
 import type { DataChange } from '../../../proto/gen/tallship/v1/DataChange.ts';
 import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
-import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { heldSourcesOf, isUnderway } from '../../../proto/model/backups/restore.ts';
 import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
@@ -17,7 +16,7 @@ import { clusterVersion, graphOf, runsOnce, type StackGraph, type View } from '.
 import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
-import { epochOf, undoAdviceFor } from './replaced.ts';
+import { epochOf, rollbackWithData, undoAdviceFor } from './replaced.ts';
 import { lastWorkingOf } from '../way-back.ts';
 import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
@@ -25,7 +24,7 @@ import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
 import { requireRestart } from './restart.ts';
-import { dataOfRevision, hasCheckpoint, needsCopy, warningsOf } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy, warningsOf, type RollbackTarget } from './revision-data.ts';
 import { leftBy } from './unmounted.ts';
 import {
   conversionWarningOf,
@@ -219,14 +218,19 @@ function isBuiltBy(builds: readonly string[], { task }: ServiceSpec): boolean {
 }
 
 /** Plans the restore of a revision's checkpoint, after which the stack has the specs `next`. Throws if the revision has none. */
-export function planRollbackData(view: View, target: Revision, next: readonly ServiceSpec[]): DataPlan {
+export function planRollbackData(view: View, target: RollbackTarget, next: readonly ServiceSpec[]): DataPlan {
   const { stack, summary, services: specs } = target;
   const data = dataOfRevision(view, target);
-  if ('obstacle' in data)
+  if ('obstacle' in data) {
+    const ofRest =
+      data.rest === undefined
+        ? ''
+        : `; to restore only the rest, which may not match the data that stays, run \`${rollbackWithData(stack, summary.revision, data.rest)}\``;
     throw new AppError(
       'failedPrecondition',
-      `revision ${summary.revision} of stack ${stack} has no checkpoint that can be restored: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}`,
+      `revision ${summary.revision} of stack ${stack} has no checkpoint that can be restored: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}${ofRest}`,
     );
+  }
   const graph = graphOf(view, stack);
   const restored = data.saved.flatMap((one) => {
     const { form, location: from } = one.copy;
@@ -261,7 +265,7 @@ export function planRollbackData(view: View, target: Revision, next: readonly Se
 }
 
 /** The sources that a rollback with data restores, and those that it may leave because their services get their earlier data back. */
-export function returnedSources(view: View, target: Revision): string[] {
+export function returnedSources(view: View, target: RollbackTarget): string[] {
   const data = dataOfRevision(view, target);
   if ('obstacle' in data) return [];
   const returning = graphOf(view, target.stack).services.filter(({ spec: present }) => {

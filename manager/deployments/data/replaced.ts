@@ -1,5 +1,4 @@
 /** Connects STEP_REPLACE_DATA with the restore that carries it out, and records the data that the restore has replaced. */
-import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointItem.ts';
@@ -9,6 +8,7 @@ import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { exactImageOf, isSameMajor, returnsTo, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
 import { leftoverAdvice, leftoverIdOf, parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
+import { commandOf, suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
 import { isBindSource, type Deployment } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { completedJobsOf } from '../../orchestrator/index.ts';
@@ -18,7 +18,7 @@ import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '
 import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { dataOfRevision, hasCheckpoint, needsCopy } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy, type RollbackTarget } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
@@ -37,8 +37,13 @@ export function needsOwnRevision({ hasReplacedData = false, recorded }: Deployme
   return hasReplacedData && recorded === '';
 }
 
-export function rollbackWithData(stack: string, revision: number): string {
-  return tsctl('stack', 'rollback', '--with-data', stack, String(revision));
+export function rollbackWithData(stack: string, revision: number, onlySources: readonly string[] = []): string {
+  return commandOf(suggestRollbackWithData(stack, revision, onlySources));
+}
+
+export function suggestRollbackWithData(stack: string, revision: number, onlySources: readonly string[]): Remedy {
+  const only = onlySources.flatMap((source) => ['--only', source]);
+  return suggest('stack rollback --with-data', stack, String(revision), ...only);
 }
 
 /** The databases that cannot run the image that they have in `target`, because their data belongs to another major version. */
@@ -60,7 +65,7 @@ function upgradedSince(view: View, { stack, services, summary }: Revision): stri
 }
 
 /** Whether a revision runs the version of `wanted`, and a rollback to it would restore all data of that service. */
-export function hasDataFor(view: View, revision: Revision, wanted: ServiceSpec): boolean {
+export function hasDataFor(view: View, revision: RollbackTarget, wanted: ServiceSpec): boolean {
   const spec = revision.services.find(({ name }) => name === wanted.name);
   if (spec === undefined || !isSameMajor(exactImageOf(spec), exactImageOf(wanted))) return false;
   const data = dataOfRevision(view, revision);
@@ -86,7 +91,7 @@ export function undoAdviceFor(view: View, { stack, summary }: Revision): string 
 }
 
 /** The error for a rollback that would start a database on the files of another major version. */
-export function versionConflictOf(view: View, target: Revision, withData: boolean): AppError | undefined {
+export function versionConflictOf(view: View, target: RollbackTarget, withData: boolean): AppError | undefined {
   const names = upgradedSince(view, target);
   if (names.length === 0) return undefined;
   const upgraded = target.services.filter(({ name }) => names.includes(name));
@@ -117,7 +122,7 @@ export function recordReplaced(tx: Transaction, deployment: Deployment, items: r
   const { stack } = deployment.status;
   const { upgrades = [], left = [] } = { ...dataChangeOf(deployment) };
   const target = view.get('REVISION', `${stack}/${deployment.targetRevision}`);
-  if (target !== undefined) markUsed(tx, target, items);
+  if (target !== undefined) markUsed(tx, { ...target, onlySources: deployment.onlySources }, items);
   const setAside = items
     .filter(({ kept }) => kept !== '')
     .map(({ data, nodeId, kept }) => ({ data, nodeId, copy: { form: 'KEPT_SET_ASIDE', location: kept } as const }));
@@ -191,7 +196,7 @@ function describeKept(
 }
 
 /** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */
-function markUsed(tx: Transaction, target: Revision, restored: readonly RestoreItem[]): void {
+function markUsed(tx: Transaction, target: RollbackTarget, restored: readonly RestoreItem[]): void {
   const data = dataOfRevision(tx.view, target);
   // An empty original is never copied, but must stay usable together with those that are.
   const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');

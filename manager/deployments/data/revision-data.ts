@@ -22,7 +22,6 @@ import {
   describeCopy,
   explainLoss,
   holderOf,
-  isForfeited,
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
@@ -58,14 +57,28 @@ export interface RevisionData {
   readonly gaps: readonly Gap[];
 }
 
+/** The revision to which a rollback returns, and the only volumes and directories to restore if the user has named some. */
+export interface RollbackTarget extends Revision {
+  readonly onlySources?: readonly string[];
+}
+
+/** Why a rollback cannot restore data. */
+interface Refusal {
+  readonly obstacle: string;
+  /** The sources that are left of a checkpoint that has lost a copy. */
+  readonly rest?: readonly string[];
+}
+
 const noneKept = 'no deploy has kept one';
+const notNamed = '--only does not name it';
 
 /**
  * Finds the data that a rollback to a revision would restore, or says why there is none. Each volume or directory comes from the first
- * checkpoint that has it, provided that it was still as the revision had left it.
+ * checkpoint that has it, provided that it was still as the revision had left it. If one of those copies is lost, none is restored, unless
+ * the target names the ones to restore.
  */
-export function dataOfRevision(view: View, target: Revision): RevisionData | { readonly obstacle: string } {
-  const { stack, summary } = target;
+export function dataOfRevision(view: View, target: RollbackTarget): RevisionData | Refusal {
+  const { stack, summary, onlySources = [] } = target;
   const records = checkpointsSince(view, stack, summary.revision)
     .toReversed()
     .toSorted((a, b) => a.revision - b.revision);
@@ -75,22 +88,32 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
     // Drop a needless entry only here, so that no later checkpoint's copy takes its place.
     if (one === undefined || (one.isNeedless && one.copy === undefined)) return [];
     // A copy of data that a later image has changed shows that the checkpoint belongs to a later revision.
-    if (wasTouched(view, target, one)) return { ...one, obstacle: noneKept, isBlocking: one.obstacle === '' };
-    // A rollback does not go ahead without a copy that exists, but is out of reach, or without an original that a user has deleted.
-    const loss = entries
-      .map(({ record, copy }) => (record === one.record ? copy && explainLoss(view, copy) : undefined))
-      .find(Boolean);
-    return { ...one, obstacle: one.obstacle || (loss ?? ''), isBlocking: one.obstacle === '' && loss !== undefined };
+    if (wasTouched(view, target, one))
+      return { ...one, obstacle: noneKept, isOfLaterRevision: one.obstacle === '', isLost: false };
+    const loss = one.copy && explainLoss(view, one.copy);
+    return { ...one, obstacle: one.obstacle || (loss ?? ''), isOfLaterRevision: false, isLost: loss !== undefined };
   });
   const own = all.filter(({ record }) => record.revision === all[0]?.record.revision);
-  const blocking = own.find(({ isBlocking }) => isBlocking);
-  if (blocking !== undefined || own.every(({ obstacle }) => obstacle !== '')) {
+  const later = own.find(({ isOfLaterRevision }) => isOfLaterRevision);
+  if (later !== undefined || own.every(({ obstacle }) => obstacle !== '')) {
     const hasOwnRecord = records.some(
       ({ revision, items }) =>
         revision === summary.revision && items.some(({ data }) => isMountedIn(view, target, data)),
     );
-    return { obstacle: (blocking ?? own[0])?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept) };
+    const cause = later ?? own.find(({ isLost }) => isLost) ?? own[0];
+    return { obstacle: cause?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept) };
   }
+  const rest = [...new Set(all.flatMap(({ data, obstacle }) => (obstacle === '' ? data.source : [])))];
+  const lost = all.find(({ isLost }) => isLost);
+  if (lost !== undefined && onlySources.length === 0)
+    return { obstacle: `it lacks ${describeCopy(lost)}: ${lost.obstacle}`, rest };
+  const unknown = onlySources.find((source) => !rest.includes(source));
+  if (unknown !== undefined) return { obstacle: `it has no copy of ${unknown}`, rest };
+  const chosen = all.map((one) =>
+    one.obstacle === '' && onlySources.length > 0 && !onlySources.includes(one.data.source)
+      ? { ...one, obstacle: notNamed }
+      : one,
+  );
   const changed = target.services.flatMap((spec) => {
     const service = view.byName('SERVICE', spec.name);
     return service !== undefined && hasOtherImage(service.spec, spec) ? service : [];
@@ -99,20 +122,17 @@ export function dataOfRevision(view: View, target: Revision): RevisionData | { r
     ({ data }) => isMountedIn(view, target, data) && !all.some((one) => isWithin(data.source, one.data.source)),
   );
   return {
-    saved: all.flatMap(({ copy, ...one }) => (copy && one.obstacle === '' ? { ...one, copy } : [])),
+    saved: chosen.flatMap(({ copy, ...one }) => (copy && one.obstacle === '' ? { ...one, copy } : [])),
     gaps: [
-      ...all.filter(({ obstacle, isNeedless }) => obstacle !== '' && !isNeedless),
+      ...chosen.filter(({ obstacle, isNeedless }) => obstacle !== '' && !isNeedless),
       ...unrecorded.flatMap(({ data }) => (isRefilled(view, target, data) ? [] : { data, obstacle: noneKept })),
     ],
   };
 }
 
-/**
- * What a checkpoint has of the data that `target` mounts. A forfeited copy counts as one that was never made. So do the
- * copies that are of no use without it. No rollback depends on a copy of data that it fills again anyway.
- */
+/** What a checkpoint has of the data that `target` mounts. No rollback depends on a copy of data that it fills again anyway. */
 function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
-  const listed = record.items.flatMap((item): Entry[] => {
+  return record.items.flatMap((item): Entry[] => {
     const { data, obstacle } = item;
     const copy = copyOfItem(view, target.stack, record, item);
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
@@ -121,25 +141,6 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
     const loss = copy && isFilled ? explainLoss(view, copy) : undefined;
     return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isNeedless }];
-  });
-  const lost = new Map(listed.flatMap((one) => (one.copy && isForfeited(view, one.copy) ? [[one, one.copy]] : [])));
-  if (lost.size === 0) return listed;
-  const graph = graphOf(view, target.stack);
-  // A service's data belongs with its other data on that node, and with the data of the services that it uses.
-  const needs = (one: Entry, other: Entry): boolean =>
-    !isRefillable(other.data.source, other.nodeId, view) &&
-    target.services
-      .filter((spec) => mounts(view, spec, one.data))
-      .some(
-        (spec) =>
-          (one.nodeId === other.nodeId && mounts(view, spec, other.data)) ||
-          reachedBy(spec, graph).some((used) => mounts(view, used.spec, other.data)),
-      );
-  for (const [other, cause] of lost)
-    for (const one of listed) if (one.copy && !lost.has(one) && needs(one, other)) lost.set(one, cause);
-  return listed.map((one) => {
-    const cause = lost.get(one);
-    return cause === undefined ? one : { ...one, copy: undefined, obstacle: explainLoss(view, cause) ?? noneKept };
   });
 }
 
@@ -213,7 +214,8 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
   });
   const left = gaps.map((gap) => {
     const fate = isRefilled(view, target, gap.data) ? "gets only the revision's own files" : 'stays as it is now';
-    return `${describeCopy(gap)} ${fate}, because it has no checkpoint: ${gap.obstacle}`;
+    const reason = gap.obstacle === notNamed ? notNamed : `it has no checkpoint: ${gap.obstacle}`;
+    return `${describeCopy(gap)} ${fate}, because ${reason}`;
   });
   const listed = [...saved, ...gaps].map(({ data }) => data.source);
   const isListed = (source: string): boolean => listed.some((one) => isWithin(source, one));

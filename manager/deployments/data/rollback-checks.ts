@@ -1,6 +1,5 @@
 /** Checks whether a revision's services would find their data after a rollback. */
 import { command } from '../../../proto/base/text/command-line.ts';
-import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -8,10 +7,10 @@ import { checkpointsOf, copyOfItem, describeCopy } from '../../volumes/kept/inde
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
 import { changedMounts, type ChangedMount } from './changed-mounts.ts';
 import { hasDataAnywhere } from './local-copies.ts';
-import { dataOfRevision } from './revision-data.ts';
+import { dataOfRevision, type RollbackTarget } from './revision-data.ts';
 
 /** The error for a rollback that would mount the original of data that has been copied elsewhere since. */
-export function copyConflictOf(view: View, target: Revision, withData: boolean): AppError | undefined {
+export function copyConflictOf(view: View, target: RollbackTarget, withData: boolean): AppError | undefined {
   const { stack, summary } = target;
   const records = checkpointsOf(view, stack).filter(({ revision }) => revision >= summary.revision);
   const change = unrestoredChanges(view, target, withData).find(({ next }) =>
@@ -38,7 +37,7 @@ export function copyConflictOf(view: View, target: Revision, withData: boolean):
 }
 
 /** Whether some of a revision's data is no longer on the node on which its checkpoint was taken. */
-export function hasMovedData(view: View, target: Revision): boolean {
+export function hasMovedData(view: View, target: RollbackTarget): boolean {
   const found = dataOfRevision(view, target);
   return (
     'saved' in found &&
@@ -50,7 +49,7 @@ export function hasMovedData(view: View, target: Revision): boolean {
 }
 
 /** A warning for each mount at which a rollback replaces data that a service has written with other data, or with none. */
-export function mountWarningsOf(view: View, target: Revision, withData: boolean): string[] {
+export function mountWarningsOf(view: View, target: RollbackTarget, withData: boolean): string[] {
   const warnings = unrestoredChanges(view, target, withData).map(({ service, target: path, copy, next }) => {
     const empty = hasDataAnywhere(view, next.source) ? '' : ', which has no data';
     return `service ${service} gets ${describeSource(next.source)} at ${path}${empty}; what it has written there stays in ${describeCopy(copy)} on ${copy.hostname}`;
@@ -59,12 +58,12 @@ export function mountWarningsOf(view: View, target: Revision, withData: boolean)
 }
 
 /** The mounts that the rollback changes, except those that get a checkpoint's data, for which the user has confirmed the loss of writes. */
-function unrestoredChanges(view: View, target: Revision, withData: boolean): ChangedMount[] {
+function unrestoredChanges(view: View, target: RollbackTarget, withData: boolean): ChangedMount[] {
   const restored = withData ? restoredSources(view, target) : [];
   return changedMounts(view, target.services).filter(({ next }) => !restored.includes(next.source));
 }
 
-function restoredSources(view: View, target: Revision): string[] {
+function restoredSources(view: View, target: RollbackTarget): string[] {
   const data = dataOfRevision(view, target);
   return 'saved' in data ? data.saved.map((one) => one.data.source) : [];
 }

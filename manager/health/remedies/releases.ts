@@ -20,6 +20,7 @@ import {
   mayNeedCheckpoint,
   needsCheckpoint,
   rollbackWithData,
+  suggestRollbackWithData,
 } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
@@ -145,7 +146,7 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   // The services already have the specs of the restored revision, so repeating the rollback only finishes it.
   // If the data is not back yet, a plain rollback would start the old version on the new data.
   const lacksData = deployment.isWithData === true && deployment.hasReplacedData !== true;
-  const repeat = lacksData ? suggest('stack rollback --with-data', stack, String(deployment.targetRevision)) : plain;
+  const repeat = lacksData ? suggestRollbackWithData(stack, deployment.targetRevision, deployment.onlySources) : plain;
   const retry = isFailedRollback(deployment) && { remedy: repeat, purpose: 'retry the rollback' };
   if (retry && rollback?.restored && causeKind === 'pull-failed')
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];

@@ -25,18 +25,6 @@ export function holderOf(view: View, { form, location, of, nodeId, hostname }: K
   return successorOf(view, nodeId, hostname)?.id ?? nodeId;
 }
 
-/**
- * Whether a rollback goes on without a copy, because waiting would not help: its node has deleted it for space or has left the cluster, or
- * its slot has started anew elsewhere.
- */
-export function isForfeited(view: View, copy: Kept): boolean {
-  if (copy.form !== 'KEPT_CHECKPOINT') return false;
-  const node = view.get('NODE', holderOf(view, copy));
-  if (node === undefined || leftBehindOn(view, node, copy.of.source) !== undefined) return true;
-  const hasReported = node.status.state === 'READY' && node.description.storage !== undefined;
-  return hasReported && !listsCheckpoint(node, copy.location);
-}
-
 /** Why a copy cannot be restored now. */
 export function explainLoss(view: View, copy: Kept): string | undefined {
   const { form, location, of: data } = copy;

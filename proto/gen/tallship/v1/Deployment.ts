@@ -83,6 +83,10 @@ export interface DeploymentInput {
    * True for a rollback with data.
    */
   'isWithData'?: (boolean);
+  /**
+   * See SubmitDeploymentRequest.only_sources.
+   */
+  'onlySources'?: (string)[];
 }
 
 /**
@@ -159,4 +163,8 @@ export interface Deployment {
    * True for a rollback with data.
    */
   'isWithData'?: (boolean);
+  /**
+   * See SubmitDeploymentRequest.only_sources.
+   */
+  'onlySources': (string)[];
 }

@@ -27,6 +27,10 @@ export interface SubmitDeploymentRequestInput {
    * With `rollback_to`: restores the revision's checkpoint too.
    */
   'withData'?: (boolean);
+  /**
+   * With `with_data`: the only volumes and directories to restore. The checkpoint need not be whole then.
+   */
+  'onlySources'?: (string)[];
 }
 
 export interface SubmitDeploymentRequest {
@@ -50,4 +54,8 @@ export interface SubmitDeploymentRequest {
    * With `rollback_to`: restores the revision's checkpoint too.
    */
   'withData'?: (boolean);
+  /**
+   * With `with_data`: the only volumes and directories to restore. The checkpoint need not be whole then.
+   */
+  'onlySources': (string)[];
 }

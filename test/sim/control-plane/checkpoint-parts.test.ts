@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { advised, start, type CheckpointCluster } from './checkpoint-cluster.ts';
+
+const sources = ['shop_data', 'shop_files', '/srv/wal'];
+const schemasOf = (shop: CheckpointCluster): string[] => sources.map((source) => shop.read(source));
+
+/** Three services that show no sign of using each other. Only their first release accepts newer data. */
+async function afterSecondRelease(t: TestContext): Promise<CheckpointCluster> {
+  const services = (image: string): object => ({
+    db: { image, volumes: ['data:/data'] },
+    web: { image, volumes: ['files:/files'] },
+    archiver: { image, volumes: ['/srv/wal:/wal'] },
+  });
+  const shop = await start(t, services('tolerant:1'));
+  for (const source of sources.slice(1)) shop.write(source, 'a');
+  await shop.deploy(services('tolerant:2'));
+  for (const source of sources) shop.write(source, 'b');
+  return shop;
+}
+
+async function loseCopy(shop: CheckpointCluster, source: string): Promise<void> {
+  const { location = '' } = { ...shop.sim.store.view().lookup('KEPT_COPY', 'of', source)[0] };
+  shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(location));
+  await shop.sim.clock.advance(3000);
+}
+
+describe('a rollback with data', { concurrency: 4 }, () => {
+  for (const lost of sources)
+    it(`changes nothing if the copy of ${lost} is lost, and names the command for the rest`, async (t) => {
+      const shop = await afterSecondRelease(t);
+      await loseCopy(shop, lost);
+      assert.doesNotMatch(await shop.run('stack history'), /CHECKPOINT/);
+      const said = await shop.run('stack rollback --with-data --force', { code: 1 });
+      assert.match(said, new RegExp(`it lacks \\w+ ${lost}: node1 has deleted it`));
+      assert.deepEqual([schemasOf(shop), new Set(shop.images())], [['a b', 'a b', 'a b'], new Set(['tolerant:2'])]);
+
+      const [, ofRest = ''] = /only the rest.*`tsctl (.*)`/.exec(said) ?? [];
+      assert.match(await shop.run(ofRest), new RegExp(`${lost} stays as it is now.*node1 has deleted it`));
+      assert.deepEqual(
+        schemasOf(shop),
+        sources.map((source) => (source === lost ? 'a b' : 'a')),
+      );
+    });
+
+  it('restores only what --only names, and its undo returns only that', async (t) => {
+    const shop = await afterSecondRelease(t);
+    const asked = await shop.run('stack rollback --with-data --only shop_files', { code: 130, typed: 'n\n' });
+    assert.match(asked, /only this part of its data:\r?\n +shop_files\r?\n/);
+    const said = await shop.run('stack rollback --with-data --only shop_files');
+    assert.match(said, /shop_data stays as it is now, because --only does not name it/);
+    assert.deepEqual(schemasOf(shop), ['a b', 'a', 'a b']);
+    shop.write('shop_data', 'c');
+    await shop.sim.clock.advance(5000);
+    await shop.run(advised(said, 'to undo this'));
+    assert.deepEqual(schemasOf(shop), ['a b c', 'a b', 'a b']);
+  });
+
+  it('leaves the set-aside data that --only does not name for a later rollback', async (t) => {
+    const shop = await afterSecondRelease(t);
+    await shop.run('stack rollback --with-data shop 1');
+    await shop.sim.clock.advance(5000);
+    await shop.run('stack rollback --with-data shop 2 --only shop_files');
+    assert.deepEqual(schemasOf(shop), ['a', 'a b', 'a']);
+    await shop.sim.clock.advance(5000);
+    await shop.run('stack rollback --with-data shop 2 --only shop_data');
+    assert.deepEqual(schemasOf(shop), ['a b', 'a b', 'a']);
+  });
+
+  it('refuses --only for data without a copy, without --with-data, and while a manager would ignore it', async (t) => {
+    const shop = await afterSecondRelease(t);
+    await loseCopy(shop, 'shop_data');
+    for (const source of ['shop_data', 'typo'])
+      assert.match(
+        await shop.run(`stack rollback --with-data shop 1 --only shop_files --only ${source}`, { code: 1 }),
+        new RegExp(`it has no copy of ${source}.*--only shop_files`),
+      );
+    assert.match(await shop.run('stack rollback --only shop_files', { code: 2 }), /--only needs --with-data/);
+    await shop.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 6 }));
+    assert.match(await shop.run('stack rollback --with-data --only shop_files', { code: 1 }), /upgrade/);
+    assert.deepEqual(schemasOf(shop), ['a b', 'a b', 'a b']);
+  });
+});
