@@ -42,7 +42,6 @@ import {
   hasUndoneItself,
   lastWorkingOf,
   needsCheckpoint,
-  revisionAfterRollback,
   rollsStackBack,
   upgradedDatabases,
   wantsStackRollback,
@@ -458,7 +457,8 @@ export class DeploymentUpdate {
       return this.#end('failed');
     }
     this.#setError(error);
-    if (phase === 'PHASE_ROLLING_BACK') this.#adviseCheckpoint(revisionAfterRollback(view, this.#deployment));
+    if (phase === 'PHASE_ROLLING_BACK')
+      this.#adviseCheckpoint(view.get('REVISION', `${status.stack}/${status.rollback?.revision}`));
     else if (steps[0]?.action === 'STEP_CHECKPOINT' || steps.some(({ dataChange }) => dataChange !== undefined))
       return this.#recover();
     const isRecorded = recorded === 'healthy' || !isRelease(this.#deployment) || isRunningCheck(steps[0]);

@@ -1,10 +1,10 @@
 /** Watches the services that a deployment has changed for crashes, in every wait step until the deployment ends. */
 import type { Deployment, Service } from '../../proto/model/index.ts';
 import { judge } from '../../proto/model/services/convergence.ts';
-import { crashHold, hasCrashed } from '../../proto/model/services/release-crashes.ts';
+import { crashHold, hasCrashed, retriesUntilMsOf } from '../../proto/model/services/release-crashes.ts';
 import { isRelease } from '../../proto/model/stacks/deployment.ts';
 import type { View } from '../store/index.ts';
-import type { Assessment } from './progress.ts';
+import { excuseOf, type Assessment } from './progress.ts';
 import { isRunningCheck } from './steps.ts';
 
 export interface Crash extends Assessment {
@@ -28,12 +28,13 @@ export function assessCrashes(view: View, deployment: Deployment, nowMs: number)
         shown: { name: spec.name, summary: '', detail: '', warning: '' },
       },
     ];
-    const hold = crashHold(service, tasks, createdAtMs);
+    const hold = crashHold(service, tasks, createdAtMs, retriesUntilMsOf(deployment));
     if (hold?.isFatal) return report({ state: 'failed', failedTask: hold.task, untilMs: Infinity }, hold.detail);
     if (!isLate || (!tasks.some((task) => hasCrashed(task) && task.createdAtMs >= createdAtMs) && !hold)) return [];
     // The verifying step judges its services itself.
     if (!verifiedNames(deployment).includes(spec.name)) {
-      const { state, detail, failedTask } = judge(service, tasks, { ...service, version: startVersion }, 'started');
+      const [before, isExcused] = [{ ...service, version: startVersion }, excuseOf(deployment, service)];
+      const { state, detail, failedTask } = judge(service, tasks, before, 'started', { isExcused });
       if (state === 'failed' && failedTask) return report({ state, failedTask, untilMs: Infinity }, detail);
     }
     if (hold === undefined || nowMs >= hold.untilMs) return [];

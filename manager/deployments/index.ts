@@ -20,7 +20,13 @@ export { assess, isOpen, statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { adaptedStack, lastRelease, namesIn } from './stored-stack.ts';
 export { ofKind } from './transitions.ts';
-export { dataChanger, mayHaveChangedData, mayNeedCheckpoint, needsCheckpoint } from './way-back.ts';
+export {
+  dataChanger,
+  isWrittenByRollback,
+  mayHaveChangedData,
+  mayNeedCheckpoint,
+  needsCheckpoint,
+} from './way-back.ts';
 export type { RecordOptions, RestoreOptions, StackWriter } from './writer.ts';
 export { withServices } from './preview-removal.ts';
 export { noRemainder, remainderOf, type Remainder } from './remainder.ts';

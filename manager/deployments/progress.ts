@@ -24,6 +24,7 @@ import { isActiveOnDownNode, judgedTasks, lostTaskWarning } from '../../proto/mo
 import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
+import { isRetried, retriesUntilMsOf } from '../../proto/model/services/release-crashes.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
 import { lackingPlacementOf } from '../../proto/model/services/constraint.ts';
 import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
@@ -165,7 +166,13 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
   }
 }
 
-function assessRunning(view: View, { startVersion }: Deployment, condition: WaitCondition): Assessment {
+/** Tells the failed tasks of a service that do not fail the deployment yet. */
+export function excuseOf(deployment: Deployment, service: Service): (task: Task) => boolean {
+  return (task) => isRetried(task, service, retriesUntilMsOf(deployment));
+}
+
+function assessRunning(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
+  const { startVersion } = deployment;
   const done = simple(condition, true, ['', 'running']);
   const service = view.get('SERVICE', condition.id);
   if (service === undefined || service.removing) return done;
@@ -174,7 +181,8 @@ function assessRunning(view: View, { startVersion }: Deployment, condition: Wait
   const all = view.tasksOfService(service.id);
   const tasks = all.filter((task) => !isAway(task));
   const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
-  const progress = judge(service, tasks, { ...service, version: hasNewFailure ? 0 : startVersion }, 'started');
+  const before = { ...service, version: hasNewFailure ? 0 : startVersion };
+  const progress = judge(service, tasks, before, 'started', { isExcused: excuseOf(deployment, service) });
   const isUp = progress.running > 0 || tasks.some((task) => isActive(task) && task.status.state === 'RUNNING');
   // Repeating a deploy must not turn its failure into a success while the service runs only where its file forbids that.
   const serving = isJob(service.spec.mode) ? [] : tasks.filter(isServing);
@@ -220,7 +228,10 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   const isScheduled = optionsOf(service).schedule !== undefined && isRelease(deployment);
   const judged = isScheduled ? { ...service, waits: true } : service;
   const judgeFor = (until: Goal, one = judged): Progress =>
-    judge(isMixed ? ofAnyVersion(one) : one, tasks, before, until, true);
+    judge(isMixed ? ofAnyVersion(one) : one, tasks, before, until, {
+      awaitsSlowStart: true,
+      isExcused: excuseOf(deployment, service),
+    });
   const progress = judgeFor(goal, mayMakeRoom(view, deployment) ? judged : withUnallocated(view, judged));
   const { state, detail, isUnplaced, failedTask } = progress;
   // Count only healthy tasks in the progress line, so that the count does not fall when a wait for health follows a wait for the start.

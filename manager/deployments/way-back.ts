@@ -10,10 +10,11 @@ import {
   isUpgradedDatabase,
   type Image,
 } from '../../proto/model/services/rollback-hazard.ts';
-import { isVerified, lastWorking } from '../../proto/model/stacks/revisions.ts';
+import { isRollback } from '../../proto/model/stacks/deployment.ts';
+import { lastWorking } from '../../proto/model/stacks/revisions.ts';
+import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { graphOf, reachedBy, type View } from '../store/index.ts';
 import { mounts } from '../volumes/inventory/spec-mounts.ts';
-import { checkpointsOf, operationIdOf } from '../volumes/kept/index.ts';
 import { localCopiesOf } from './data/local-copies.ts';
 import { rollbackWithData } from './data/replaced.ts';
 import { dataOfRevision, hasCheckpoint } from './data/revision-data.ts';
@@ -52,17 +53,15 @@ export function dataChanger(view: View, deployment: Deployment, target: Revision
 
 /**
  * Whether a rollback with data is the way back to `target` after the deployment has failed. It is after a deploy that may have changed
- * the data, and after a rollback that failed on the data as it is. After a rollback that failed on restored data, it is the undo.
+ * the data, and after a rollback to `target` that failed on the data as it is.
  */
 export function needsCheckpoint(view: View, deployment: Deployment, target: Revision): boolean {
   const { status, hasReplacedData = false } = deployment;
   const data = dataOfRevision(view, target);
   if (!('saved' in data)) return false;
   if (status.rollback !== undefined) {
-    const isTarget = target.summary.revision === status.rollback.revision;
-    // A rollback with data that has replaced none has changed nothing.
-    if (deployment.isWithData === true) return hasReplacedData && !isTarget;
-    return hasReplacedData !== isTarget && hasStartedTask(view, deployment);
+    const isPlain = deployment.isWithData !== true && !hasReplacedData;
+    return isPlain && target.summary.revision === status.rollback.revision && hasStartedTask(view, deployment);
   }
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>
@@ -92,15 +91,6 @@ function triedImages(view: View, { status, createdAtMs }: Deployment, target: Re
     const tried = { ...service, spec: { ...service.spec, task: last.spec } };
     return hasRunOtherImage(tried, tasks, oldImage) ? tried : [];
   });
-}
-
-/** The revision to which a failed rollback could lead with data: its target, or the working one whose data it has replaced. */
-export function revisionAfterRollback(view: View, deployment: Deployment): Revision | undefined {
-  const { stack, rollback } = deployment.status;
-  if (!deployment.hasReplacedData) return view.get('REVISION', `${stack}/${rollback?.revision}`);
-  const record = checkpointsOf(view, stack).find(({ id }) => id === operationIdOf(deployment));
-  const left = view.get('REVISION', `${stack}/${record?.revision}`);
-  return left !== undefined && isVerified(left.summary) ? left : undefined;
 }
 
 /** Whether a failed deploy has run an image that may have changed the data of `target`'s checkpoint, even if it shows no sign of using it. */
@@ -140,6 +130,13 @@ export function hasUndoneItself(source: Pick<View, 'get'>, { status, services }:
     return service !== undefined && isRolledBack(service, expected.specVersion);
   };
   return status.changes.length > 0 && status.changes.every(isUndone);
+}
+
+/** Whether a rollback of its stack has written a service's spec, so that its previous spec is the release that the user has left. */
+export function isWrittenByRollback(view: View, { spec, specVersion }: Service): boolean {
+  return view
+    .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
+    .some((one) => isRollback(one) && specVersion > one.startVersion && specVersion <= one.version);
 }
 
 export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {

@@ -2,6 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import { Pace } from '../../proto/base/pace.ts';
 import { isSick, mayHang } from '../../proto/model/health/conditions.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { retriesUntilMsOf } from '../../proto/model/services/release-crashes.ts';
 import { releaseWatchMsOf } from '../../proto/model/services/release-watch.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
@@ -169,6 +170,7 @@ function planAll(
         room,
         copiesOf: copiesAmong(view, tasks),
         isDeploying,
+        retriesUntilMs: retriesUntilMsOf(deployment),
         requests,
         watch,
         turns,

@@ -73,6 +73,8 @@ export interface ServiceSnapshot {
   readonly claimed?: readonly number[] | undefined;
   /** True while a deployment of the service's stack is running. */
   readonly isDeploying?: boolean;
+  /** See `retriesUntilMsOf`. */
+  readonly retriesUntilMs?: number;
   readonly requests?: RegressionContext['requests'];
   readonly watch?: RegressionContext['watch'];
   /** Whether the cluster's format version can store `Service.baseline`. */
@@ -203,7 +205,7 @@ function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot
   const free = updateOrder(slots).filter(isFree);
   keepPrevious(spare.filter(isFree), canary);
   if (planCanary(slots, canary)) return keepPrevious(free, canary);
-  const rollout = assessRollout(service, slots, findNode, isDirty, nowMs, plan, regression, isDeploying, (update) =>
+  const rollout = assessRollout(service, slots, findNode, isDirty, nowMs, plan, regression, snapshot, (update) =>
     slots.some((slot) => {
       const old = restorableTask(slot, { ...base, service: { ...service, update } });
       return old !== undefined && !slot.runners.includes(old);

@@ -9,7 +9,7 @@ import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
 import { blocksSpec } from '../../proto/model/services/pre-start.ts';
-import { crashedInService } from '../../proto/model/services/release-crashes.ts';
+import { crashedInService, isRetried } from '../../proto/model/services/release-crashes.ts';
 import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
 import { isPaused } from '../../proto/model/services/update-state.ts';
 import type { Plan } from './action.ts';
@@ -72,6 +72,8 @@ interface Attempt {
   /** The slot's first task with the new spec since its last task with an old spec. Undefined while the slot waits for its turn. */
   readonly first: Task | undefined;
   readonly failure: Task | undefined;
+  /** Whether a new task has crashed without failing the update. */
+  readonly hasExcusedCrash: boolean;
 }
 
 interface Timing {
@@ -96,7 +98,7 @@ export function assessRollout(
   nowMs: number,
   plan: Plan,
   regression: RegressionCheck,
-  isDeploying = false,
+  { isDeploying = false, retriesUntilMs = 0 }: { readonly isDeploying?: boolean; readonly retriesUntilMs?: number },
   restartsOld: (paused: UpdateStatus) => boolean = () => false,
 ): Rollout {
   const update = currentUpdate(service, slots, isDirty, nowMs);
@@ -133,7 +135,11 @@ export function assessRollout(
     return isFailingCheck(task) && (!wasHealthy || failsUpdate(task)) ? task.status.atMs : undefined;
   };
   const timing = { policy, nowMs, plan, upSince };
-  const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
+  // Once the time for retries is over, a crash stays excused only if a new task has come up in its slot.
+  const isExcused = (task: Task, { runners }: Slot): boolean =>
+    isRetried(task, service, retriesUntilMs) &&
+    (runners.some((one) => isGood(one) && !isDirty(one)) || !plan.isDue(retriesUntilMs, nowMs));
+  const attempts = slots.map((slot) => attemptOf(slot, update, { failsUpdate, isExcused }, isDirty));
   const unplaced = new Set(slots.filter((slot) => lacksRoom(slot, update, findNode)));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
   const isOverLimit =
@@ -161,11 +167,16 @@ export function assessRollout(
     );
   const awaited = attempts.filter(({ slot }) => !unplaced.has(slot));
   const busy = awaited.filter(
-    (attempt) => (isOnTrial && isMonitored(attempt, service, isDirty)) || isBusy(attempt, timing),
+    (attempt) =>
+      (isOnTrial && isMonitored(attempt, service, isDirty)) ||
+      isBusy(attempt, timing) ||
+      isRetrying(attempt, isDirty, timing),
   );
   const isDone = (attempt: Attempt): boolean =>
     isTolerated(attempt, policy, isDirty) ||
-    (!needsUpdate(attempt.slot, isDirty) && isSettled(attempt.slot, currentTask(attempt.slot, isDirty), timing));
+    (!needsUpdate(attempt.slot, isDirty) &&
+      !isRetrying(attempt, isDirty, timing) &&
+      isSettled(attempt.slot, currentTask(attempt.slot, isDirty), timing));
   // Only slots that run can show that the spec works.
   const excusesUnplaced = awaited.length > 0 && !unplaced.values().some((slot) => needsUpdate(slot, isDirty));
   if ((excusesUnplaced ? awaited : attempts).every(isDone)) {
@@ -353,17 +364,29 @@ function newTasksOf(slot: Slot, isDirty: IsDirty): Task[] {
   return newestOld === -1 ? known : known.slice(0, newestOld);
 }
 
-function attemptOf(slot: Slot, update: UpdateStatus, failsUpdate: (task: Task) => boolean, isDirty: IsDirty): Attempt {
+interface TaskRules {
+  readonly failsUpdate: (task: Task) => boolean;
+  /** Whether the update disregards a crashed task, and waits for the next one in its slot. */
+  readonly isExcused: (task: Task, slot: Slot) => boolean;
+}
+
+function attemptOf(slot: Slot, update: UpdateStatus, { failsUpdate, isExcused }: TaskRules, isDirty: IsDirty): Attempt {
   // Besides the tasks created during this update, count those that are running. They may predate the update's start time if scaling has
   // restarted the update.
   const counts = (task: Task): boolean =>
     task.createdAtMs >= update.startedAtMs || isFailingCheck(task) || isGood(task);
-  const made = knownTasksOf(slot).filter((task) => counts(task) && !isDirty(task));
-  const tasks = newTasksOf(slot, isDirty);
+  const excused = knownTasksOf(slot).filter((task) => !isDirty(task) && isExcused(task, slot));
+  const made = knownTasksOf(slot).filter((task) => counts(task) && !isDirty(task) && !excused.includes(task));
+  const tasks = newTasksOf(slot, isDirty).filter((task) => !excused.includes(task));
   // Find the slot's first new task, skipping any that failed to prepare. Such a task left the old task running, so its retry counts against
   // `parallelism` again.
   const first = tasks.findLast((task) => task.desiredState !== 'TASK_READY' || !isFinal(task.status.state)) ?? tasks[0];
-  return { slot, first, failure: made.find(failsUpdate) };
+  return {
+    slot,
+    first,
+    failure: made.find(failsUpdate),
+    hasExcusedCrash: excused.length > 0,
+  };
 }
 
 /** Whether a task failed before it had been healthy for the monitor period. */
@@ -377,6 +400,13 @@ function isBusy({ first }: Attempt, { policy, nowMs, plan, upSince }: Timing): b
   if (first === undefined) return false;
   const doneMs = upSince(first) ?? endOf(first);
   return doneMs === undefined || !plan.isDue(doneMs + policy.delayMs, nowMs);
+}
+
+/** After an excused crash, a slot that has given up its old task stays busy until a new task has outlasted the monitor period. */
+function isRetrying({ slot, hasExcusedCrash }: Attempt, isDirty: IsDirty, timing: Timing): boolean {
+  if (!hasExcusedCrash || needsUpdate(slot, isDirty)) return false;
+  const current = currentTask(slot, isDirty);
+  return current === undefined || !isSettled(slot, current, timing);
 }
 
 function endOf({ status }: Task): number | undefined {

@@ -15,6 +15,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   dataChanger,
   isVerifiedLate,
+  isWrittenByRollback,
   lastRelease,
   lateRevisionOf,
   mayNeedCheckpoint,
@@ -269,6 +270,7 @@ function ofUpdate(view: View, service: Service): Advice[] {
   if (undo !== undefined) return [{ remedy: undo }];
   const saved = checkpointBefore(view, service);
   if (saved !== undefined) return [toCheckpoint(view, saved)];
-  if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return [{ remedy: inspect }];
+  if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined || isWrittenByRollback(view, service))
+    return [{ remedy: inspect }];
   return [toPreviousSpec(view, service, previousSpec, inspect)];
 }

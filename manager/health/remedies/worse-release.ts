@@ -8,7 +8,7 @@ import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { dataChanger, needsCheckpoint } from '../../deployments/index.ts';
+import { dataChanger, isWrittenByRollback, needsCheckpoint } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Advice } from './advice.ts';
 import { toCheckpoint } from './earlier-data.ts';
@@ -17,6 +17,7 @@ import { toPreviousSpec } from './previous-spec.ts';
 export function ofCompletedUpdate(view: View, service: Service): Advice[] {
   const { spec, previousSpec } = service;
   const inspect = (hint: string): Advice[] => [{ remedy: logsRemedy(spec.name), hint }];
+  if (isWrittenByRollback(view, service)) return [{ remedy: logsRemedy(spec.name) }];
   const deploy = deployOf(view, service);
   if (deploy !== undefined) {
     const { deployment, target } = deploy;

@@ -143,7 +143,7 @@ function waitOf(view: View, deployment: Deployment, { id, spec }: Service): stri
 function updateWaitOf(service: Service, tasks: readonly Task[]): string | undefined {
   const { canary } = service.update;
   if (!isUpdating(service) || (canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0)) return undefined;
-  const progress = judge(service, tasks, service, 'healthy', true);
+  const progress = judge(service, tasks, service, 'healthy', { awaitsSlowStart: true });
   return progress.state === 'working' && progress.detail !== '' ? progressProblem(service.spec, progress) : undefined;
 }
 

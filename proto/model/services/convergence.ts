@@ -62,6 +62,14 @@ export interface Progress {
  */
 export type Goal = 'started' | 'healthy' | 'completed';
 
+/** What a wait does not count as a failure yet. */
+interface Patience {
+  /** Applies to a health check that has never passed. */
+  readonly awaitsSlowStart?: boolean;
+  /** Applies to failed tasks, as long as it holds for the latest one. */
+  readonly isExcused?: (task: Task) => boolean;
+}
+
 /** How the message begins that explains why an update or a deploy waits for new tasks that fail their domain. */
 export const startWaitPrefix = 'waiting in case the app is still starting: ';
 
@@ -73,15 +81,14 @@ const rejectionsMax = 2;
 
 /**
  * Judges how far a service has converged. This is a pure function. `before` is the service as the caller stored it: failures before that do
- * not count, and a different spec version means a rollback. With `awaitsSlowStart`, a health check that has never passed does not count as
- * a failure yet.
+ * not count, and a different spec version means a rollback.
  */
 export function judge(
   service: Service,
   tasks: readonly Task[],
   before: Service,
   until: Goal = 'healthy',
-  awaitsSlowStart = false,
+  { awaitsSlowStart = false, isExcused }: Patience = {},
 ): Progress {
   const { mode, replicas } = service.spec;
   // A scheduled or stopped service is done at once, because its schedule or `stack start` decides when it runs.
@@ -122,7 +129,7 @@ export function judge(
   const awaitsVerdict = service.update.state === 'UPDATING' && own.some(({ status }) => status.goodSinceMs !== 0);
   const failure =
     failedUpdate ??
-    taskFailure(service, unresolved) ??
+    taskFailure(service, unresolved, isExcused) ??
     (hopeless === undefined || awaitsVerdict ? undefined : reasonOf(hopeless)) ??
     failedReload(current);
   const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
@@ -272,9 +279,13 @@ function latestOf(tasks: readonly Task[]): Task | undefined {
   return tasks.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
 }
 
-function taskFailure(service: Service, failures: readonly Task[]): string | undefined {
+function taskFailure(
+  service: Service,
+  failures: readonly Task[],
+  isExcused: Patience['isExcused'],
+): string | undefined {
   const latest = latestOf(failures);
-  if (latest === undefined) return undefined;
+  if (latest === undefined || isExcused?.(latest) === true) return undefined;
   if (hasFailedMigration(latest)) return reasonOf(latest);
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;

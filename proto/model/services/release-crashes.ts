@@ -5,10 +5,12 @@
  */
 import type { FaultKind } from '../health/faults/fault.ts';
 import { taskFaultOf } from '../health/recorded-faults.ts';
-import { isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../index.ts';
+import { isJob, isUpToDate, isWanted, optionsOf, type Deployment, type Service, type Task } from '../index.ts';
+import { isRollback } from '../stacks/deployment.ts';
 import { reasonOf } from './convergence.ts';
 import { stableRunMs } from './crash-loop.ts';
 import { monitorOf } from './monitor-period.ts';
+import { hasFailedMigration } from './pre-start.ts';
 import { isActive, isServing, slotOf } from './task-status.ts';
 
 /** How long a task may take to start, if neither a health check nor a domain's port shows that it is ready. */
@@ -23,6 +25,23 @@ const ofHost: ReadonlySet<FaultKind | undefined> = new Set(['host-went-down', 'h
 /** Whether a task has failed while it was meant to run, and not because of its host. */
 export function hasCrashed(task: Task): boolean {
   return task.status.state === 'FAILED' && isWanted(task) && !ofHost.has(taskFaultOf(task.status)?.kind);
+}
+
+/**
+ * Until when a crash fails nothing in a deployment. A rollback restores what has worked, so an early crash likely means that another
+ * service is still starting, as when a database recovers.
+ */
+export function retriesUntilMsOf(deployment: Deployment | undefined): number {
+  return deployment !== undefined && isRollback(deployment) ? deployment.stepStartedAtMs + startMsMax : 0;
+}
+
+/** Whether a task has crashed before `untilMs`, and its restart policy tries again. */
+export function isRetried(task: Task, { spec }: Service, untilMs: number): boolean {
+  const { condition, maxAttempts } = spec.task.restart;
+  const hasAttempts = condition !== 'RESTART_NONE' && (maxAttempts === 0 || task.attemptsAtMs.length < maxAttempts);
+  return (
+    task.status.atMs < untilMs && hasCrashed(task) && hasAttempts && !isJob(spec.mode) && !hasFailedMigration(task)
+  );
 }
 
 /** How long an ended task ran after it became healthy. */
@@ -51,12 +70,20 @@ export interface CrashHold {
 }
 
 /** The crash that holds a command for the longest time, if any. `sinceMs` is when the command began. */
-export function crashHold(service: Service, tasks: readonly Task[], sinceMs: number): CrashHold | undefined {
+export function crashHold(
+  service: Service,
+  tasks: readonly Task[],
+  sinceMs: number,
+  retriesUntilMs = 0,
+): CrashHold | undefined {
   const { spec, update } = service;
   if (isJob(spec.mode) || !tasks.some(hasCrashed)) return undefined;
   const current = tasks.filter((task) => isUpToDate(task, service));
   const slots = [...Map.groupBy(current, slotOf).values()];
-  const fatal = current.filter((task) => task.createdAtMs >= sinceMs && crashedInService(task, service));
+  const fatal = current.filter(
+    (task) =>
+      task.createdAtMs >= sinceMs && crashedInService(task, service) && !isRetried(task, service, retriesUntilMs),
+  );
   const policy = update.state === 'ROLLBACK_COMPLETED' ? (spec.rollback ?? spec.update) : spec.update;
   const isTolerated =
     policy.failureAction === 'FAILURE_CONTINUE' ||

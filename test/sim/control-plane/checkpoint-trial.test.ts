@@ -13,7 +13,8 @@ describe('a node on trial, which reports the format version of its previous rele
         shop.host.capabilities = [...shop.host.capabilities.filter((one) => !newer.includes(one)), 'upgrade-trial'];
         shop.host.restart(100);
         await shop.sim.clock.advance(5000);
-        const release = (image: string): object => app(image, undefined, { deploy: { labels: { 'tallship.checkpoint': policy } } });
+        const release = (image: string): object =>
+          app(image, undefined, { deploy: { labels: { 'tallship.checkpoint': policy } } });
         await shop.deploy(release('app:1'));
         shop.write('shop_data', 'a');
         // The second failure and the rollback also tell the node which copies to spare.
