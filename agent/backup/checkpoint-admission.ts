@@ -14,7 +14,7 @@ import { margins, minimumOf } from '../worker/disk/space.ts';
 import { groupByWriters, type CaptureParts } from './capture.ts';
 import { spaceToCopy } from './restore/local-copy.ts';
 
-export type CopyStep = Exclude<CheckpointStep, { type: 'discard' }>;
+export type CopyStep = Exclude<CheckpointStep, { type: 'discard' | 'unguard' }>;
 
 /** Copies that are made at one instant or not at all, because one container writes to their sources. */
 export interface Group {

@@ -49,6 +49,10 @@ export class CheckpointSteps {
       for (const name of step.names) await checkpoints.remove(name);
       return {};
     }
+    if (step.type === 'unguard') {
+      checkpoints.unguard(step.names);
+      return {};
+    }
     const holder = `checkpoint step ${(this.#attempts += 1)}`;
     checkpoints.hold(holder, step.spared ?? []);
     try {

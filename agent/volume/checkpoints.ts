@@ -15,6 +15,13 @@ function checkpointOf(name: string): string {
   return name.replace(/-\d+$/, '');
 }
 
+/** The copies that the node has of one checkpoint. */
+export interface Evictable {
+  readonly id: string;
+  readonly names: readonly string[];
+  readonly isGuarded: boolean;
+}
+
 interface CheckpointsOptions extends Pick<VolumeStoreOptions, 'root' | 'pool'> {
   readonly driver: StorageDriver;
   readonly staging: Staging;
@@ -28,6 +35,7 @@ export class Checkpoints implements CheckpointStore {
   readonly #readers = new Map<string, number>();
   readonly #holds = new Map<string, readonly string[]>();
   readonly #evictedLast = new Map<string, readonly string[]>();
+  #unguarded = new Set<string>();
   readonly #listeners = new Set<() => void>();
 
   constructor(options: CheckpointsOptions) {
@@ -44,13 +52,23 @@ export class Checkpoints implements CheckpointStore {
     return [...this.#names].toSorted();
   }
 
-  /** The copies that may be deleted for space, in the order of their eviction. */
-  evictable(): string[] {
+  unguarded(): string[] {
+    return [...this.#unguarded.intersection(this.#names)].toSorted();
+  }
+
+  unguard(names: readonly string[]): void {
+    this.#unguarded = new Set(names);
+    this.#notify();
+  }
+
+  /** The checkpoints that may be deleted for space, in the order of their eviction. */
+  evictable(): Evictable[] {
     const held = new Set([...this.#readers.keys(), ...[...this.#holds.values()].flat()].map(checkpointOf));
-    const last = new Set([...this.#evictedLast.values()].flat());
-    return this.list()
-      .filter((name) => !held.has(checkpointOf(name)))
-      .toSorted((a, b) => Number(last.has(a)) - Number(last.has(b)));
+    const last = new Set([...this.#evictedLast.values()].flat().map(checkpointOf));
+    return [...Map.groupBy(this.list(), checkpointOf)]
+      .filter(([id]) => !held.has(id))
+      .map(([id, names]) => ({ id, names, isGuarded: names.some((name) => !this.#unguarded.has(name)) }))
+      .toSorted((a, b) => Number(last.has(a.id)) - Number(last.has(b.id)) || Number(a.isGuarded) - Number(b.isGuarded));
   }
 
   hold(holder: string, names: readonly string[]): void {

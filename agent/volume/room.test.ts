@@ -90,7 +90,16 @@ describe('a copy that lacks room', { skip }, () => {
     assert.deepEqual(checkpoints.list(), ['a-0', 'a-1', 'b-0']);
     checkpoints.release('restore');
     await secure(250);
-    assert.deepEqual(checkpoints.list(), ['a-0']);
+    assert.deepEqual(checkpoints.list(), []);
+  });
+
+  it('evicts a checkpoint as a whole, and a guarded one last', async (t) => {
+    const { secure, checkpoints } = await start(t, { 'a-0': 100, 'b-0': 1, 'b-1': 100, 'c-0': 100 }, 60);
+    checkpoints.unguard(['b-0', 'b-1', 'c-0']);
+    await secure(50);
+    assert.deepEqual(checkpoints.list(), ['a-0', 'c-0']);
+    await secure(150);
+    assert.deepEqual([checkpoints.list(), checkpoints.unguarded()], [['a-0'], []]);
   });
 
   it('evicts while it is written if its size is unknown, and fails when nothing is left', async (t) => {

@@ -1,7 +1,7 @@
 import { noUsage, sumOfUsage, withFreed, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
 import { SerialQueue } from '../../proto/base/index.ts';
 import { settlesWithin, syncFileSystem } from '../host/index.ts';
-import type { Checkpoints } from './checkpoints.ts';
+import type { Checkpoints, Evictable } from './checkpoints.ts';
 import { isSameFileSystem, type StorageDriver } from './driver.ts';
 import { SpaceGuard, type Demand, type Room } from './space.ts';
 import type { VolumeStoreOptions } from './types.ts';
@@ -12,9 +12,14 @@ type RoomOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'clock' | 'log'> &
 };
 
 /** A checkpoint's copy, and the index of the demand's path on whose file system it is. */
-interface Candidate {
+interface Copy {
   readonly name: string;
   readonly at: number;
+}
+
+/** A checkpoint, and those of its copies whose deletion helps a demand. */
+interface Candidate extends Evictable {
+  readonly copies: readonly Copy[];
 }
 
 /** How long to wait for btrfs to free the space of a deleted snapshot. */
@@ -50,18 +55,18 @@ export class CheckpointRoom implements Room {
 
   async spaceOf(path: string): Promise<Space | undefined> {
     await this.#evictions.settled();
-    await this.#measure(this.#candidates([path]));
+    await this.#measure(copiesOf(this.#candidates([path])));
     const space = this.#options.driver.spaceOf(path);
-    return space && withFreed(space, this.#sizeOf(this.#candidates([path])));
+    return space && withFreed(space, this.#sizeOf(copiesOf(this.#candidates([path]))));
   }
 
   knownBytes(path: string): number {
     const { checkpoints, driver } = this.#options;
     const names = checkpoints.list();
     if (names.length === 0 || driver.spaceOf(path)?.sharesBlocks === true) return 0;
-    const candidates = this.#candidates([path], names);
-    void this.#measure(candidates);
-    return this.#sizeOf(candidates).bytes;
+    const copies = this.#copiesOn([path], names);
+    void this.#measure(copies);
+    return this.#sizeOf(copies).bytes;
   }
 
   async growPool(path: string, bytes: number): Promise<void> {
@@ -74,23 +79,27 @@ export class CheckpointRoom implements Room {
     if (this.isExhausted || demand.fits(demand.paths.map(() => noUsage))) return;
     await this.#evictions.run(async () => {
       const tried = new Set<string>();
-      const left = (): Candidate[] => this.#candidates(demand.paths).filter(({ name }) => !tried.has(name));
-      if (demand.isOpenEnded === true) await settlesWithin(this.#options.clock, this.#measure(left()), urgentMeasureMs);
+      const left = (): Candidate[] =>
+        this.#candidates(demand.paths).filter(
+          ({ id, isGuarded }) => !tried.has(id) && !(isGuarded && demand.sparesGuarded),
+        );
+      const measure = (): Promise<void> => this.#measure(copiesOf(left()));
+      if (demand.isOpenEnded === true) await settlesWithin(this.#options.clock, measure(), urgentMeasureMs);
       // Choose again after each deletion, because a copy that shares blocks frees less than its size.
       while (!demand.fits(demand.paths.map(() => noUsage))) {
-        if (demand.isOpenEnded !== true) await this.#measure(left());
+        if (demand.isOpenEnded !== true) await measure();
         const next = this.#choose(demand, left())[0] ?? (demand.isOpenEnded === true ? left()[0] : undefined);
         if (next === undefined) return;
-        tried.add(next.name);
-        await this.#evict(next.name);
+        tried.add(next.id);
+        for (const name of next.names) await this.#evict(name);
       }
     });
   }
 
-  /** The copies whose deletion meets the demand, or none if all would not. A later candidate is spared before an earlier one. */
+  /** The checkpoints whose deletion meets the demand, or none if all would not. A later candidate is spared before an earlier one. */
   #choose({ paths, fits }: Demand, candidates: readonly Candidate[]): readonly Candidate[] {
     const suffice = (some: readonly Candidate[]): boolean =>
-      fits(paths.map((_, index) => this.#sizeOf(some.filter(({ at }) => at === index))));
+      fits(paths.map((_, index) => this.#sizeOf(copiesOf(some).filter(({ at }) => at === index))));
     if (!suffice(candidates)) return [];
     let chosen = candidates;
     for (const candidate of candidates.toReversed()) {
@@ -120,8 +129,19 @@ export class CheckpointRoom implements Room {
     }
   }
 
-  /** The copies that are on the file system of one of the paths, in the order of their eviction. */
-  #candidates(paths: readonly string[], names = this.#options.checkpoints.evictable()): Candidate[] {
+  /** The checkpoints with a copy on the file system of one of the paths, in the order of their eviction. */
+  #candidates(paths: readonly string[]): Candidate[] {
+    const checkpoints = this.#options.checkpoints.evictable();
+    const all = this.#copiesOn(
+      paths,
+      checkpoints.flatMap(({ names }) => names),
+    );
+    return checkpoints
+      .map((one) => ({ ...one, copies: all.filter(({ name }) => one.names.includes(name)) }))
+      .filter(({ copies }) => copies.length > 0);
+  }
+
+  #copiesOn(paths: readonly string[], names: readonly string[]): Copy[] {
     const { checkpoints, driver, pool, root } = this.#options;
     const spaces = paths.map((path) => driver.spaceOf(path));
     return names.flatMap((name) => {
@@ -134,9 +154,9 @@ export class CheckpointRoom implements Room {
   }
 
   /** Never rejects. A copy that cannot be measured counts as empty until the next attempt. */
-  async #measure(candidates: readonly Candidate[]): Promise<void> {
+  async #measure(copies: readonly Copy[]): Promise<void> {
     const { checkpoints, driver } = this.#options;
-    for (const { name } of candidates) {
+    for (const { name } of copies) {
       if (!this.#sizes.has(name)) {
         const measured = driver.measure(`${checkpoints.pathOf(name)}/_data`, { signal: never }).then(
           (usage) => void (size.usage = usage),
@@ -149,7 +169,11 @@ export class CheckpointRoom implements Room {
     }
   }
 
-  #sizeOf(candidates: readonly Candidate[]): DiskUsage {
-    return sumOfUsage(candidates.map(({ name }) => this.#sizes.get(name)?.usage ?? noUsage));
+  #sizeOf(copies: readonly Copy[]): DiskUsage {
+    return sumOfUsage(copies.map(({ name }) => this.#sizes.get(name)?.usage ?? noUsage));
   }
+}
+
+function copiesOf(candidates: readonly Candidate[]): Copy[] {
+  return candidates.flatMap(({ copies }) => copies);
 }

@@ -18,13 +18,15 @@ export interface Demand {
   readonly fits: (freed: readonly DiskUsage[]) => boolean;
   /** Whether too little space still helps, as it does the containers on a disk that is filling up. */
   readonly isOpenEnded?: boolean;
+  /** Whether the space is only a precaution, for which the checkpoints of running and failed deploys stay. */
+  readonly sparesGuarded?: boolean;
 }
 
 /** The node's free space, which includes that of the checkpoints which nothing holds. */
 export interface Room {
   /** Returns the guard of a copy to `path`. `floor` is a minimum for the space and inodes that must stay free. */
   guard(path: string, floor?: DiskUsage): SpaceGuard;
-  /** Evicts the oldest checkpoints that meet a demand, or none if all would not. The caller checks the outcome. */
+  /** Evicts the oldest checkpoints that meet a demand, each as a whole, or none if all would not. The caller checks the outcome. */
   make(demand: Demand): Promise<void>;
   /** Like the driver's `spaceOf`, with the checkpoints' space as free. Blocks that a copy shares count too. */
   spaceOf(path: string): Promise<Space | undefined>;

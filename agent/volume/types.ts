@@ -54,7 +54,11 @@ export interface DeletedVolumes {
 /** The copies that deploys have made for checkpoints. Their names sort by age, and those of one checkpoint differ in a last `-NUMBER`. */
 export interface CheckpointStore {
   list(): string[];
-  /** Calls the listener when a copy is added or removed. Returns the function that unsubscribes. */
+  /** The copies that no running or failed deploy needs. Any other copy is guarded, which includes all of them after the agent's start. */
+  unguarded(): string[];
+  /** Replaces the list of unguarded copies. */
+  unguard(names: readonly string[]): void;
+  /** Calls the listener when either list changes. Returns the function that unsubscribes. */
   subscribe(listener: () => void): () => void;
   /** The copy's entry in the store's directory. Throws `invalid` for a bad name. */
   pathOf(name: string): string;

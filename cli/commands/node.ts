@@ -14,7 +14,7 @@ import type { Context } from '../context.ts';
 import { note, print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
 import { binarySize, labelText, pairLines, shortId, timestamp } from '../output/units.ts';
-import { describeUnpinned, lossesWithout, warnOfStranded } from './shared/departure.ts';
+import { describeUnpinned, lossesWithout, warnOfLeftCheckpoints, warnOfStranded } from './shared/departure.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
 import { noteListed, noteProblems } from './shared/problems.ts';
 import { removeObjectCommand } from './shared/remove-object.ts';
@@ -185,6 +185,12 @@ function updateCommand(context: Context): Command {
 async function prepareDrain(context: Context, node: Node, { moveVolumes }: UpdateFlags): Promise<void> {
   const losses = await lossesWithout(context, node);
   warnOfStranded(context, node, losses);
+  // A move has its own warnings.
+  warnOfLeftCheckpoints(
+    context,
+    losses,
+    losses.unpinned.filter(({ isCurrent }) => isCurrent && !moveVolumes),
+  );
   if (moveVolumes) await moveVolumesOff(context, node, losses);
   else await moveReplicatedOff(context, node);
   await reportVolumesOn(context, node);

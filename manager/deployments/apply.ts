@@ -20,7 +20,7 @@ import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.
 import { retryPreparationFor } from '../volumes/index.ts';
 import { describeVolumeRollback, restoreMountLabels } from '../volumes/settings/index.ts';
 import { forgetEarlierSpecs, needsOwnRevision, recordReplaced, versionConflictOf } from './data/replaced.ts';
-import { earlierFailureWarnings, type RollbackTarget } from './data/revision-data.ts';
+import { earlierFailureWarnings, lossOf, type RollbackTarget } from './data/revision-data.ts';
 import { copyConflictOf, mountWarningsOf } from './data/rollback-checks.ts';
 import { unreadableDatabases } from './data/upgrade.ts';
 import { markImporting } from './imports.ts';
@@ -488,7 +488,11 @@ export class DeploymentUpdate {
   }
 
   #adviseCheckpoint(target: Revision | undefined): void {
-    if (target === undefined || !needsCheckpoint(this.#tx.view, this.#deployment, target)) return;
+    if (target === undefined) return;
+    const loss = lossOf(this.#tx.view, target);
+    if (loss !== undefined)
+      this.#warn([`the checkpoint of revision ${target.summary.revision} cannot be restored: ${loss}`]);
+    if (!needsCheckpoint(this.#tx.view, this.#deployment, target)) return;
     this.#setStatus(withWayBack(this.#deployment, { checkpointRevision: target.summary.revision }));
     this.#warn(earlierFailureWarnings(this.#tx.view, target));
   }

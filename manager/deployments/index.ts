@@ -4,7 +4,12 @@ export { startCloner } from './cloner.ts';
 export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data/checkpointer.ts';
 export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } from './data/checkpoints.ts';
-export { dataOfRevision, earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-data.ts';
+export {
+  dataOfRevision,
+  earlierFailureWarnings,
+  lossOf as checkpointLossOf,
+  summaryOf as checkpointSummaryOf,
+} from './data/revision-data.ts';
 export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data/replacements.ts';
 export { copyConflictOf, hasMovedData } from './data/rollback-checks.ts';

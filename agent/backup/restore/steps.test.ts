@@ -30,6 +30,7 @@ const inventory = {
   canMove: true,
   projectsDirectory: '',
   checkpoints: [],
+  unguardedCheckpoints: [],
 };
 const sh = (cwd: string, script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
 const listing = (path: string): string =>

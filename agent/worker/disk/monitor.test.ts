@@ -4,7 +4,7 @@ import fs, { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { createLog } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
 import { makeHost, mebibyte, skip } from '../replica/testing/test-node.ts';
@@ -28,7 +28,8 @@ function monitorOf(options: Pick<Options, 'stateDirectory' | 'disk'> & Partial<O
   });
 }
 
-test('checkpoints leave a disk that is short of space, and the others are reported', { skip }, async (t) => {
+/** A disk with two checkpoints of 80 MiB, whose free space is between the minimum and twice the minimum. */
+async function shortDisk(t: TestContext) {
   const host = makeHost(t, 256);
   const { volumes } = await host.start();
   for (const name of ['a-0', 'b-0']) {
@@ -36,14 +37,64 @@ test('checkpoints leave a disk that is short of space, and the others are report
     execFileSync('fallocate', ['-l', '80M', join(volumes.stagingOf(name), '_data/file')]);
     await volumes.checkpoints.add(name, volumes.stagingOf(name));
   }
-  const disk = { minFree: '50m', collectImages: false, unusedImageHours: 1 };
-  const monitor = monitorOf({ stateDirectory: host.path, disk, volumes });
+  const { bavail, bsize } = statfsSync(host.path);
+  const disk = { minFree: String(Math.floor(0.7 * bavail * bsize)), collectImages: true, unusedImageHours: 1 };
+  const fill = (name: string, share: number): string => {
+    execFileSync('fallocate', ['-l', String(Math.floor(share * bavail * bsize)), join(host.path, name)]);
+    return join(host.path, name);
+  };
+  return { volumes, fill, options: { stateDirectory: host.path, disk, volumes } };
+}
+
+test('checkpoints leave a disk that is short of space, and the others are reported', { skip }, async (t) => {
+  const { volumes, options } = await shortDisk(t);
+  volumes.checkpoints.unguard(['a-0', 'b-0']);
+  const monitor = monitorOf(options);
   await monitor.start();
   await monitor.stop();
   assert.deepEqual([volumes.checkpoints.list(), monitor.describe()], [['b-0'], {}]);
-  await volumes.room.spaceOf(host.path);
+  await volumes.room.spaceOf(options.stateDirectory);
   assert.equal(Math.round((monitor.checkpointUsage()?.checkpointBytes ?? 0) / mebibyte), 80);
 });
+
+test('a guarded checkpoint stays until the disk is at its minimum', { skip }, async (t) => {
+  const { volumes, options, fill } = await shortDisk(t);
+  const monitor = monitorOf(options);
+  t.after(() => monitor.stop());
+  await monitor.start();
+  assert.deepEqual(volumes.checkpoints.list(), ['a-0', 'b-0']);
+  fill('table', 0.5);
+  await monitor.start();
+  assert.deepEqual([volumes.checkpoints.list(), monitor.describe()], [['b-0'], {}]);
+});
+
+for (const [freesEnough, left] of [
+  [true, ['a-0', 'b-0']],
+  [false, ['b-0']],
+] as const)
+  test(`unused images go before a checkpoint, which ${freesEnough ? 'stays' : 'follows'}`, { skip }, async (t) => {
+    const { volumes, options, fill } = await shortDisk(t);
+    const [clock, { bavail, bsize }] = [new VirtualClock(), statfsSync(options.stateDirectory)];
+    mkdirSync(join(options.stateDirectory, 'images'), { recursive: true });
+    const layer = fill('images/layer', 0.4);
+    volumes.checkpoints.unguard(['a-0', 'b-0']);
+    const collected = Promise.withResolvers<void>();
+    const collect = async (): Promise<void> => {
+      assert.equal(volumes.checkpoints.list().length, 2);
+      if (freesEnough) rmSync(layer);
+      collected.resolve();
+    };
+    const disk = { ...options.disk, minFree: String(Math.floor(0.4 * bavail * bsize)) };
+    const monitor = monitorOf({ ...options, disk, clock, collector: { collect } });
+    t.after(() => monitor.stop());
+    await monitor.start();
+    await clock.advance(16_000);
+    await monitor.start();
+    await collected.promise;
+    await clock.advance(0);
+    await monitor.start();
+    assert.deepEqual(volumes.checkpoints.list(), left);
+  });
 
 test('a full pool is reported while it lasts, and does not keep tasks off the node', async (t) => {
   const pool = { isFull: true };

@@ -51,6 +51,8 @@ export class DiskMonitor {
   #pressure: string | undefined;
   #poolPressure: string | undefined;
   #collectedMs: number;
+  /** Whether images have been collected since the volumes' file system became short of space. Undefined while it has enough. */
+  #shortageStep: 'awaits-collection' | 'collected' | undefined;
   /** The statfs results of the last check, by task directory. */
   readonly #spaces = new Map<string, StatsFs>();
   /** The paths that were last seen on a file system that is not in `localTypes`. */
@@ -164,16 +166,27 @@ export class DiskMonitor {
     onChange();
   }
 
-  /** Evicts checkpoints while the volumes' file system is short of space. They go before any image does, and before the node reports pressure. */
+  /**
+   * Evicts checkpoints while the volumes' file system is short of space, before the node reports pressure. Above the minimum, unused images
+   * and the build cache go first, and guarded checkpoints stay.
+   */
   async #evictCheckpoints(): Promise<void> {
     const { stateDirectory, volumes, disk } = this.#options;
-    if ((await this.#shortage('volumes', margins.collection)) === undefined) return;
+    if ((await this.#shortage('volumes', margins.collection)) === undefined) {
+      this.#shortageStep = undefined;
+      return;
+    }
+    this.#shortageStep ??= 'awaits-collection';
     const path = join(stateDirectory, 'volumes');
-    const fits = ([freed = noUsage]: readonly DiskUsage[]): boolean => {
-      const space = volumes?.driver.spaceOf(path);
-      return space === undefined || shortageOf(withFreed(space, freed), disk.minFree, margins.collection) === undefined;
+    const evict = async (margin: number): Promise<void> => {
+      const fits = ([freed = noUsage]: readonly DiskUsage[]): boolean => {
+        const space = volumes?.driver.spaceOf(path);
+        return space === undefined || shortageOf(withFreed(space, freed), disk.minFree, margin) === undefined;
+      };
+      await volumes?.room.make({ paths: [path], fits, isOpenEnded: true, sparesGuarded: margin > margins.pressure });
     };
-    await volumes?.room.make({ paths: [path], fits, isOpenEnded: true });
+    if (this.#shortageStep === 'collected' || !(await this.#isLow())) await evict(margins.collection);
+    await evict(margins.pressure);
   }
 
   #scheduleMeasurement(isShort: boolean): void {
@@ -208,10 +221,12 @@ export class DiskMonitor {
     const { collector, log, clock } = this.#options;
     // Check again that a collection is due, because it may have been requested while the previous one was still running.
     if (!(await this.#isCollectionDue())) return;
+    const isAwaited = this.#shortageStep !== undefined;
     await collector.collect({ nowMs: clock.now(), isLow: () => this.#isLow(), signal }).catch((error: unknown) => {
       if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
     });
     this.#collectedMs = clock.now();
+    if (isAwaited) this.#shortageStep &&= 'collected';
   }
 
   async #isCollectionDue(): Promise<boolean> {

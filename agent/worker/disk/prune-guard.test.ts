@@ -18,6 +18,7 @@ const inventory = {
   canMove: true,
   projectsDirectory: '',
   checkpoints: [],
+  unguardedCheckpoints: [],
 };
 const images = [
   { id: 'built', repoTags: ['built'], repoDigests: [] },

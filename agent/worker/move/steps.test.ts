@@ -22,6 +22,7 @@ const inventory = {
   canMove: true,
   projectsDirectory: '',
   checkpoints: [],
+  unguardedCheckpoints: [],
 };
 const seal = { type: 'seal', projectPaths: [] } as const;
 

@@ -152,6 +152,7 @@ export class NodeStorage {
       canMove: true,
       projectsDirectory: this.#options.content.files.projectsDirectory,
       checkpoints: this.#options.volumes.checkpoints.list(),
+      unguardedCheckpoints: this.#options.volumes.checkpoints.unguarded(),
     };
   }
 

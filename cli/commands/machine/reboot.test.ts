@@ -17,7 +17,16 @@ const volumes = {
   ],
   anonymous: ['cache', 'db'].map((serviceId) => ({ serviceId, nodeId: 'vm1' })),
 };
-const manager = await FakeManager.start({ methods: { ListVolumes: async () => volumes } });
+const departure = {
+  unpinned: ['cache', 'db'].map((service) => ({ source: `of-${service}`, mount: { service }, isCurrent: true })),
+  checkpointWarnings: Object.fromEntries(
+    ['rows', '/srv/files', 'of-cache', 'of-db'].map((source) => [source, `${source} leaves its checkpoint`]),
+  ),
+};
+const manager = await FakeManager.start({
+  methods: { ListVolumes: async () => volumes },
+  departures: { PlanDeparture: async () => departure },
+});
 after(() => manager.stop());
 const cwd = manager.directory;
 const env = { ...manager.env, TALLSHIP_CLIENT_CONFIG: cwd, PATH: cwd };
@@ -59,9 +68,11 @@ run('migrate', { labels: { [oneOffLabel]: 'true' } });
 run('patient', { labels: { 'tallship.outage-policy': 'wait' } });
 run('pinned', { task: { placement: { constraints: ['node.hostname==vm1'] } } });
 
-test('a dry run lists the services that pause', async () => {
+test('a dry run lists the services that pause, and the checkpoints that stay behind', async () => {
   const { out, err } = await runTsctl('machine reboot --dry-run --update-command true vm1', { env, cwd });
   assert.deepEqual((err + out).trim().split('\n'), [
+    'warning: rows leaves its checkpoint',
+    'warning: of-db leaves its checkpoint',
     'vm1: cache stops until the host is back: it has anonymous volumes',
     'vm1: db pauses briefly to move rows to a standby',
     'vm1: exporter (1 of 2 tasks) stops until the host is back: it is a global service',

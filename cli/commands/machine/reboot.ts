@@ -11,7 +11,7 @@ import { RebootHost } from '../../machine/rolling/reboot-host.ts';
 import { pausesOf } from '../../machine/rolling/reboot-pauses.ts';
 import { RebootProgress } from '../../machine/rolling/reboot-progress.ts';
 import { RollingReboot, type RebootTarget } from '../../machine/rolling/rolling-reboot.ts';
-import { lossesWithout } from '../shared/departure.ts';
+import { lossesWithout, warnOfLeftCheckpoints } from '../shared/departure.ts';
 import { requireCluster } from './add.ts';
 import { clusterOf, findNode, withLogins } from './nodes.ts';
 import { durationOption, monitorOption } from './options.ts';
@@ -85,13 +85,19 @@ async function showPauses(context: Context, targets: readonly RebootTarget[], fl
   const volumes = await callOrRefuse(control, 'listVolumes', { serviceIds: services.map(({ id }) => id) });
   const show = (line: string): void => (flags.dryRun ? print : note)(context.io, line);
   const plans = await Promise.all(
-    targets.map(async ({ name, node }) => ({
-      name,
-      pauses: pausesOf(node, { nodes, services, tasks, volumes, departure: await lossesWithout(context, node) }),
-    })),
+    targets.map(async ({ name, node }) => {
+      const departure = await lossesWithout(context, node);
+      return { name, node, departure, pauses: pausesOf(node, { nodes, services, tasks, volumes, departure }) };
+    }),
   );
-  for (const { name, pauses } of plans)
+  for (const { name, node, departure, pauses } of plans) {
     for (const pause of pauses.length > 0 ? pauses : ['no service pauses']) show(`${name}: ${pause}`);
+    const moving = volumes.copies.filter(({ nodeId, protection }) => nodeId === node.id && protection?.standbys.length);
+    const following = departure.unpinned.filter(({ mount }) =>
+      moving.some((one) => one.services.includes(mount.service)),
+    );
+    warnOfLeftCheckpoints(context, departure, [...moving, ...following]);
+  }
   const hasPauses = plans.some(({ pauses }) => pauses.length > 0);
   if (hasPauses && targets.length > 1) show('A service that moves to a later machine pauses there again.');
   return hasPauses;

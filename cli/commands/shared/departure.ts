@@ -40,11 +40,18 @@ async function askOlderManagers(context: Context, { id, description }: Node): Pr
     unpinned: [],
     expendableSources: [],
     divergedSources: [],
+    checkpointWarnings: {},
   };
 }
 
 function ifTooOld(error: unknown): undefined {
   if (toAppError(error).code !== 'unsupported') throw error;
+}
+
+/** Warns of the checkpoints that stay on the node when these volumes, or their tasks, leave it. */
+export function warnOfLeftCheckpoints({ io }: Context, losses: Losses, leaving: readonly { source: string }[]): void {
+  for (const [source, warning] of Object.entries(losses.checkpointWarnings))
+    if (leaving.some((one) => one.source === source)) note(io, `warning: ${warning}`);
 }
 
 export function describeOnlyCopy({ source, services, anonymousTarget }: VolumeCopy): string {

@@ -29,8 +29,9 @@ function listing(clock: Clock): Listing<StackRevision> {
 function checkpointColumn(clock: Clock, isTemplate: boolean): Column<StackRevision> {
   return {
     title: 'CHECKPOINT',
-    value({ checkpoint }) {
-      if (checkpoint === undefined) return '';
+    value({ checkpoint, checkpointLoss }) {
+      if (checkpoint === undefined)
+        return checkpointLoss === undefined || isTemplate ? '' : `unavailable: ${checkpointLoss}`;
       return `${ago(checkpoint.takenAtMs, clock.now())}${checkpoint.isPartial === true && !isTemplate ? ' (partial)' : ''}`;
     },
   };
@@ -45,7 +46,8 @@ export function historyCommand(context: Context): Command {
       if (revisions.length === 0 && (await loadStack(await context.control(), stack)).services.length === 0)
         throw await noStack(context, flags, stack);
       // The column comes last, and a table has it only if a revision has a checkpoint, so that the other columns keep their places.
-      const hasColumn = flags.format !== undefined || revisions.some(({ checkpoint }) => checkpoint !== undefined);
+      const hasColumn =
+        flags.format !== undefined || revisions.some((one) => (one.checkpoint ?? one.checkpointLoss) !== undefined);
       const { clock } = context.io;
       const usual = listing(clock);
       const columns = hasColumn

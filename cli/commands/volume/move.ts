@@ -51,6 +51,7 @@ export function moveCommand(context: Context): Command {
       else if (flags.cancel) note(context.io, `cancelled the move to ${move.to}; the data stays on ${move.from}`);
       else if (detach) note(context.io, `the move has started; ${operationAdvice(move.id, { canCancel: true })}`);
       else await followMove(context, move, flags);
+      if (detach) warnOfCheckpoints(context, move);
       if (detach && move.jobWait !== undefined) note(context.io, move.jobWait);
       print(context.io, source);
     });
@@ -72,10 +73,15 @@ export function noteSetAside({ io }: Context, { to, setAside }: Pick<VolumeMoveS
     note(io, `${to} had other data, which is set aside there as ${describeSource(name)}\n  ${setAsideAdvice(name)}`);
 }
 
+function warnOfCheckpoints({ io }: Context, { checkpointWarnings }: VolumeMoveStatus): void {
+  for (const warning of checkpointWarnings) note(io, `warning: ${warning}`);
+}
+
 async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
   const { io } = context;
   const { from, to, sources } = started;
   const names = listSources(sources, started);
+  warnOfCheckpoints(context, started);
   note(io, `copying ${names} from ${from} to ${to}`);
   const move = await pollMove(context, started, (status) => (hasEnded(status) ? 'ended' : 'running'));
   const { phase, error, services, replicated } = move;

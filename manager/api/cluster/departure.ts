@@ -13,7 +13,7 @@ import { applyMoveRequest, unfinishedTasks } from '../../volumes/index.ts';
 import { dataOf, disposesOf } from '../../volumes/inventory/data-inventory.ts';
 import { entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { leftBehindOn } from '../../volumes/inventory/slot-holders.ts';
-import { keptOn } from '../../volumes/kept/index.ts';
+import { keptOn, strandingWarning } from '../../volumes/kept/index.ts';
 import { managersMin, wantsFailover } from '../../volumes/replication/fence.ts';
 import { isStaleOn } from '../../volumes/volumes.ts';
 import { listVolumeCopies } from '../data/leftovers.ts';
@@ -51,8 +51,17 @@ export function departureOf(view: View, node: Node): Departure {
     moveRefusals: moveRefusalsOf(view, node, data.onlyCopies, anonymousToMove(node, { unpinned, strandedServices })),
     strandedServices,
     unsentSources: unsentSourcesOf(view, node),
+    checkpointWarnings: checkpointWarningsOf(view, node),
     isThirdVoter: node.manager?.voter === true && voters.length === managersMin,
   };
+}
+
+function checkpointWarningsOf(view: View, node: Node): Record<string, string> {
+  const warnings = storageOf(view, node).entries.flatMap(({ source }) => {
+    const warning = strandingWarning(view, node.id, source);
+    return warning === undefined ? [] : [[source, warning] as const];
+  });
+  return Object.fromEntries(warnings);
 }
 
 function divergedSourcesOf(view: View, node: Node): string[] {

@@ -15,6 +15,7 @@ import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
+  checkpointLossOf,
   checkpointSummaryOf,
   copyConflictOf,
   namesIn,
@@ -85,7 +86,11 @@ export function historyOf(view: View, stack: string): StackHistory {
   const revisions = listRevisions(view, stack, records).revisions.map((summary, at) => {
     const record = records[at];
     const checkpoint = record && checkpointSummaryOf(view, record);
-    if (record === undefined || checkpoint === undefined) return summary;
+    if (record === undefined) return summary;
+    if (checkpoint === undefined) {
+      const checkpointLoss = checkpointLossOf(view, record);
+      return checkpointLoss === undefined ? summary : { ...summary, checkpointLoss };
+    }
     const conflict = versionConflictOf(view, record, true) ?? copyConflictOf(view, record, true);
     return conflict === undefined ? { ...summary, checkpoint } : summary;
   });

@@ -1,12 +1,14 @@
-/** Lets checkpoints expire, and has the nodes delete the copies that no checkpoint lists. */
+/** Lets checkpoints expire, has the nodes delete the copies that no checkpoint lists, and tells them which ones no deploy needs. */
 import { sleep, type Clock } from '../../../proto/base/index.ts';
+import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../../proto/model/data/steps.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
-import type { AgreedDate, Store, View } from '../../store/index.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import { clusterVersion, type AgreedDate, type Store, type View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
 import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
-import { updateCheckpoints, withoutCopies } from './checkpoints.ts';
+import { guardedCopiesOf, updateCheckpoints, withoutCopies } from './checkpoints.ts';
 
 interface Ports {
   readonly store: Store;
@@ -54,20 +56,26 @@ function listingOf(view: View): Listing {
 export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly string[]): [string, Job][] {
   const listing = listingOf(view);
   listingsByStamp.set(view.stamp('STACK'), listing);
-  const isWanted = (name: string): boolean => listing.names.has(name) || takingIds.some((id) => name.startsWith(id));
+  const isTaking = (name: string): boolean => takingIds.some((id) => name.startsWith(id));
+  const guarded = new Set(view.lookup('STACK', 'checkpoints').flatMap(({ id }) => guardedCopiesOf(view, id)));
   const expiries = listing.expiries.map((one): [string, Job] => [
     `expire ${one.id} ${one.atMs}`,
     (signal) => expire(ports, one, signal),
   ]);
-  const deletions = view
-    .lookup('NODE', 'checkpoints')
-    .flatMap(({ id: nodeId, status, description }): [string, Job][] => {
-      const names = description.storage?.checkpoints.filter((name) => !isWanted(name)) ?? [];
-      if (status.state !== 'READY' || names.length === 0) return [];
-      const steps = [{ nodeId, step: { type: 'discard', names } }] as const;
-      return [[`discard ${nodeId} ${names.join()}`, (signal) => runStep(ports, steps, stepLimitsMs.other, signal)]];
-    });
-  return [...expiries, ...deletions, ...sweepJobsOf(view, ports)];
+  const ofNodes = view.lookup('NODE', 'checkpoints').flatMap((node): [string, Job][] => {
+    const { checkpoints = [], unguardedCheckpoints = [] } = { ...node.description.storage };
+    const jobOf = (type: 'discard' | 'unguard', names: string[]): [string, Job] => [
+      `${type} ${node.id} ${names.join()}`,
+      (signal) => runStep(ports, [{ nodeId: node.id, step: { type, names } }], stepLimitsMs.other, signal),
+    ];
+    if (node.status.state !== 'READY') return [];
+    const unlisted = checkpoints.filter((name) => !listing.names.has(name) && !isTaking(name));
+    if (unlisted.length > 0) return [jobOf('discard', unlisted)];
+    const unguarded = checkpoints.filter((name) => !guarded.has(name) && !isTaking(name));
+    const hasGuards = Math.min(versionOf(node), clusterVersion(view)) >= 7;
+    return hasGuards && !isEqual(unguarded, unguardedCheckpoints) ? [jobOf('unguard', unguarded)] : [];
+  });
+  return [...expiries, ...ofNodes, ...sweepJobsOf(view, ports)];
 }
 
 async function expire({ store, clock, date }: Ports, { stack, id, atMs }: Expiry, signal: AbortSignal): Promise<void> {

@@ -11,6 +11,7 @@ import { clusterVersion, type Transaction, type View } from '../../store/index.t
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
 import { updateStack } from '../stack.ts';
+import { lastRelease } from '../stored-stack.ts';
 import { hasOtherImage } from './affected.ts';
 import { hostnameOf } from './local-copies.ts';
 
@@ -129,6 +130,16 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
 function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack)): Checkpoint[] {
   const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
   return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target) => checkpointsFor(all, target));
+}
+
+/** The copies that a stack needs while its last release is running or has failed: that release's own, and those of the ways back. */
+export function guardedCopiesOf(view: View, stack: string): string[] {
+  const release = lastRelease(view, stack);
+  if (release?.status.state !== 'DEPLOYMENT_RUNNING' && release?.status.state !== 'DEPLOYMENT_FAILED') return [];
+  const own = checkpointsOf(view, stack).filter(
+    ({ operationId }) => operationId === operationOfDeployment(view, release).id,
+  );
+  return [...own, ...waysBackOf(view, stack)].flatMap(({ items }) => items.flatMap(({ name }) => name || []));
 }
 
 /** The copies in the ways back to revisions before the last. Those of the last revision are of data that no release has changed since. */

@@ -65,6 +65,8 @@ export interface RollbackTarget extends Revision {
 /** Why a rollback cannot restore data. */
 interface Refusal {
   readonly obstacle: string;
+  /** Whether a copy was kept, and is gone or out of reach. */
+  readonly isLost?: boolean;
   /** The sources that are left of a checkpoint that has lost a copy. */
   readonly rest?: readonly string[];
 }
@@ -101,12 +103,15 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
         revision === summary.revision && items.some(({ data }) => isMountedIn(view, target, data)),
     );
     const cause = later ?? own.find(({ isLost }) => isLost) ?? own[0];
-    return { obstacle: cause?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept) };
+    return {
+      obstacle: cause?.obstacle ?? (hasOwnRecord ? 'its data has been used since' : noneKept),
+      isLost: cause?.isLost === true,
+    };
   }
   const rest = [...new Set(all.flatMap(({ data, obstacle }) => (obstacle === '' ? data.source : [])))];
   const lost = all.find(({ isLost }) => isLost);
   if (lost !== undefined && onlySources.length === 0)
-    return { obstacle: `it lacks ${describeCopy(lost)}: ${lost.obstacle}`, rest };
+    return { obstacle: `it lacks ${describeCopy(lost)}: ${lost.obstacle}`, isLost: true, rest };
   const unknown = onlySources.find((source) => !rest.includes(source));
   if (unknown !== undefined) return { obstacle: `it has no copy of ${unknown}`, rest };
   const chosen = all.map((one) =>
@@ -151,6 +156,12 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
 export function needsCopy({ summary }: Revision, { form, location, operation }: Kept): boolean {
   if (form === 'KEPT_CHECKPOINT' || isVerified(summary)) return false;
   return form === 'KEPT_SET_ASIDE' ? parseEmptyKept(location) === undefined : operation.cause === 'CAUSE_ROLLBACK';
+}
+
+/** Why a checkpoint that was kept for a revision cannot be restored. */
+export function lossOf(view: View, revision: Revision): string | undefined {
+  const data = dataOfRevision(view, revision);
+  return 'obstacle' in data && data.isLost === true ? data.obstacle : undefined;
 }
 
 export function hasCheckpoint(view: View, revision: Revision): boolean {

@@ -8,6 +8,6 @@ export {
 } from './checkpoint-items.ts';
 export { describeCause, describeOperation, keptOn } from './lookup.ts';
 export { operationIdOf, operationOf, operationOfDeployment } from './operations.ts';
-export { describeCopy, explainAbsence, explainLoss, holderOf, listsCheckpoint } from './presence.ts';
+export { describeCopy, explainAbsence, explainLoss, holderOf, listsCheckpoint, strandingWarning } from './presence.ts';
 export { sweepJobsOf } from './sweep.ts';
 export { checkpointLifeMs, forget, isOn, keep, recordOn, recordsAt, recordsOf, type Kept } from './table.ts';

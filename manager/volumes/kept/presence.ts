@@ -7,7 +7,7 @@ import type { View } from '../../store/index.ts';
 import { stateOn, successorOf } from '../inventory/node-inventory.ts';
 import { leftBehindOn } from '../inventory/slot-holders.ts';
 import { isStaleOn } from '../volumes.ts';
-import type { Kept } from './table.ts';
+import { recordsOf, type Kept } from './table.ts';
 
 export function describeCopy({ data }: { readonly data: BackupSource }): string {
   const { slot = 1 } = { ...data.anonymous };
@@ -43,6 +43,20 @@ export function explainLoss(view: View, copy: Kept): string | undefined {
     ? `first move the data back with ${command('volume', 'move', data.source, hostname)}`
     : `${command('volume', 'ls', '--cluster')} shows its copies`;
   return `it is on ${hostname}, from where ${describeCopy({ data })} has moved; ${advice}`;
+}
+
+/** Warns of the checkpoints that stay on a node if a volume or directory leaves it. Only a snapshot follows its volume. */
+export function strandingWarning(view: View, nodeId: string, source: string): string | undefined {
+  const copies = recordsOf(view, source)
+    .filter(({ form, isReplicated, revision }) => form === 'KEPT_CHECKPOINT' && !isReplicated && revision !== undefined)
+    .filter((copy) => holderOf(view, copy) === nodeId && explainLoss(view, copy) === undefined);
+  const [first] = copies;
+  if (first === undefined) return undefined;
+  const revisions = new Set(
+    copies.map(({ revision, operation }) => `revision ${revision} of stack ${operation.stack}`),
+  );
+  const hostname = view.get('NODE', nodeId)?.description.hostname;
+  return `${describeCopy({ data: first.of })} leaves its checkpoint on ${hostname}, so no rollback can restore its data of ${[...revisions].join(' or ')} while it is on another node`;
 }
 
 /** Says so if a node no longer has a volume or directory that was set aside or left there. */

@@ -4,6 +4,7 @@ import { phaseNames } from '../../../proto/model/data/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { describeJobWait, type Transaction, type View } from '../../store/index.ts';
 import { descriptionsOf } from '../inventory/node-inventory.ts';
+import { strandingWarning } from '../kept/index.ts';
 import { hasCleanupOn, hostnameOf, keptSince } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
@@ -37,6 +38,9 @@ export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const job = jobBlockingMove(move, view);
   const names = {
     ...(job && { jobWait: describeJobWait(job) }),
+    checkpointWarnings: isActive(move)
+      ? sources.flatMap((source) => strandingWarning(view, move.fromId, source) ?? [])
+      : [],
     descriptions: descriptionsOf(sources, view),
     setAside: [...keptSince(replicated, to, move.createdAtMs, view), ...move.setAside],
   };

@@ -14,7 +14,8 @@ export type CheckpointStep =
       'isRequired' | 'freezeTimeoutMs'
     > &
       Partial<Fields<Request, 'spared' | 'staged'>>)
-  | ({ readonly type: 'discard' } & Fields<Request, 'names'>);
+  | ({ readonly type: 'discard' } & Fields<Request, 'names'>)
+  | ({ readonly type: 'unguard' } & Fields<Request, 'names'>);
 
 export type CheckpointReply = Partial<Fields<Response>>;
 

@@ -30,7 +30,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     it(`changes nothing if the copy of ${lost} is lost, and names the command for the rest`, async (t) => {
       const shop = await afterSecondRelease(t);
       await loseCopy(shop, lost);
-      assert.doesNotMatch(await shop.run('stack history'), /CHECKPOINT/);
+      assert.match(await shop.run('stack history'), /^1 .* unavailable: it lacks .*: node1 has deleted it$/m);
       const said = await shop.run('stack rollback --with-data --force', { code: 1 });
       assert.match(said, new RegExp(`it lacks \\w+ ${lost}: node1 has deleted it`));
       assert.deepEqual([schemasOf(shop), new Set(shop.images())], [['a b', 'a b', 'a b'], new Set(['tolerant:2'])]);

@@ -7,7 +7,7 @@ import type { RestoreItemInput as _tallship_v1_RestoreItemInput, RestoreItem as 
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * A step of a checkpoint. Its type is NODE_STEP_CHECK, NODE_STEP_KEEP or NODE_STEP_DISCARD.
+ * A step of a checkpoint. Its type is NODE_STEP_CHECK, NODE_STEP_KEEP, NODE_STEP_DISCARD or NODE_STEP_UNGUARD.
  */
 export interface CheckpointStepRequestInput {
   'type'?: (_tallship_v1_NodeStepTypeInput);
@@ -18,7 +18,7 @@ export interface CheckpointStepRequestInput {
   'isRequired'?: (boolean);
   'freezeTimeoutMs'?: (number | string | Long);
   /**
-   * For a `discard` step, the copies to delete.
+   * For a `discard` step, the copies to delete. For an `unguard` step, the new value of the node's `unguarded_checkpoints`.
    */
   'names'?: (string)[];
   /**
@@ -32,7 +32,7 @@ export interface CheckpointStepRequestInput {
 }
 
 /**
- * A step of a checkpoint. Its type is NODE_STEP_CHECK, NODE_STEP_KEEP or NODE_STEP_DISCARD.
+ * A step of a checkpoint. Its type is NODE_STEP_CHECK, NODE_STEP_KEEP, NODE_STEP_DISCARD or NODE_STEP_UNGUARD.
  */
 export interface CheckpointStepRequest {
   'type': (_tallship_v1_NodeStepType);
@@ -43,7 +43,7 @@ export interface CheckpointStepRequest {
   'isRequired': (boolean);
   'freezeTimeoutMs': (number);
   /**
-   * For a `discard` step, the copies to delete.
+   * For a `discard` step, the copies to delete. For an `unguard` step, the new value of the node's `unguarded_checkpoints`.
    */
   'names': (string)[];
   /**

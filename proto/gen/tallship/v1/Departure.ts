@@ -56,6 +56,10 @@ export interface DepartureInput {
    * The volumes and directories whose copy on the node may have writes that the current copy lacks, as after a restore or a failover.
    */
   'divergedSources'?: (string)[];
+  /**
+   * By volume or directory: a warning that its checkpoints would not follow it, or its task, to another node.
+   */
+  'checkpointWarnings'?: ({[key: string]: string});
 }
 
 /**
@@ -110,4 +114,8 @@ export interface Departure {
    * The volumes and directories whose copy on the node may have writes that the current copy lacks, as after a restore or a failover.
    */
   'divergedSources': (string)[];
+  /**
+   * By volume or directory: a warning that its checkpoints would not follow it, or its task, to another node.
+   */
+  'checkpointWarnings': ({[key: string]: string});
 }

@@ -43,6 +43,7 @@ export const NodeStepType = {
   NODE_STEP_PIPE: 'NODE_STEP_PIPE',
   NODE_STEP_LOG: 'NODE_STEP_LOG',
   NODE_STEP_REPAIR: 'NODE_STEP_REPAIR',
+  NODE_STEP_UNGUARD: 'NODE_STEP_UNGUARD',
 } as const;
 
 export type NodeStepTypeInput =
@@ -128,5 +129,7 @@ export type NodeStepTypeInput =
   | 39
   | 'NODE_STEP_REPAIR'
   | 40
+  | 'NODE_STEP_UNGUARD'
+  | 41
 
 export type NodeStepType = typeof NodeStepType[keyof typeof NodeStepType]

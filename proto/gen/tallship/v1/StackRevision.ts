@@ -73,6 +73,10 @@ export interface StackRevisionInput {
    * True if the revision is not `current`, but was scaled to what the stack has now. A rollback to it would change nothing.
    */
   'isCurrentAsScaled'?: (boolean);
+  /**
+   * Why a checkpoint that was kept for this revision cannot be restored. Only `ListStackRevisions` sets this field.
+   */
+  'checkpointLoss'?: (string);
 }
 
 /**
@@ -143,4 +147,8 @@ export interface StackRevision {
    * True if the revision is not `current`, but was scaled to what the stack has now. A rollback to it would change nothing.
    */
   'isCurrentAsScaled'?: (boolean);
+  /**
+   * Why a checkpoint that was kept for this revision cannot be restored. Only `ListStackRevisions` sets this field.
+   */
+  'checkpointLoss'?: (string);
 }

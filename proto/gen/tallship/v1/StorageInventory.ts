@@ -28,6 +28,11 @@ export interface StorageInventoryInput {
    * The names of the copies that the node keeps for checkpoints. They are not volumes, so `entries` does not list them.
    */
   'checkpoints'?: (string)[];
+  /**
+   * Those of `checkpoints` that no running or failed deploy needs, as the leader has told the agent since it started. The node deletes
+   * the others last, and only at the minimum of free space.
+   */
+  'unguardedCheckpoints'?: (string)[];
 }
 
 /**
@@ -55,4 +60,9 @@ export interface StorageInventory {
    * The names of the copies that the node keeps for checkpoints. They are not volumes, so `entries` does not list them.
    */
   'checkpoints': (string)[];
+  /**
+   * Those of `checkpoints` that no running or failed deploy needs, as the leader has told the agent since it started. The node deletes
+   * the others last, and only at the minimum of free space.
+   */
+  'unguardedCheckpoints': (string)[];
 }

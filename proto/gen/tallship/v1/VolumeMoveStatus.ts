@@ -36,6 +36,10 @@ export interface VolumeMoveStatusInput {
    * Names the running job that must end before the move stops the services.
    */
   'jobWait'?: (string);
+  /**
+   * A warning for each of `sources` whose checkpoints the move leaves on the source node. Empty once the move has ended.
+   */
+  'checkpointWarnings'?: (string)[];
 }
 
 export interface VolumeMoveStatus {
@@ -72,4 +76,8 @@ export interface VolumeMoveStatus {
    * Names the running job that must end before the move stops the services.
    */
   'jobWait'?: (string);
+  /**
+   * A warning for each of `sources` whose checkpoints the move leaves on the source node. Empty once the move has ended.
+   */
+  'checkpointWarnings': (string)[];
 }
