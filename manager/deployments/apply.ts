@@ -23,30 +23,29 @@ import { forgetEarlierSpecs, needsOwnRevision, recordReplaced, versionConflictOf
 import { earlierFailureWarnings, lossOf, type RollbackTarget } from './data/revision-data.ts';
 import { copyConflictOf, mountWarningsOf } from './data/rollback-checks.ts';
 import { unreadableDatabases } from './data/upgrade.ts';
-import { markImporting } from './imports.ts';
-import { describeReruns, restoredSpecs } from './job-wait.ts';
-import { performLifecycle, resume } from './lifecycle.ts';
+import { markImporting } from './services/imports.ts';
+import { describeReruns, restoredSpecs } from './waits/job-wait.ts';
+import { performLifecycle, resume } from './services/lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
-import { forgetPreview, keptVariablesWarnings } from './preview-removal.ts';
-import { assess, isSafeToRetry } from './progress.ts';
-import { awaitsOldTasks } from './release.ts';
+import { forgetPreview, keptVariablesWarnings } from './removal/preview-removal.ts';
+import { assess, isSafeToRetry } from './waits/progress.ts';
+import { awaitsOldTasks } from './services/release.ts';
 import { remainderAfterStep } from './remainder.ts';
-import { removeObjects } from './removal.ts';
-import { retriedServices } from './rollback-jobs.ts';
-import { heldRoutes } from './routes.ts';
+import { removeObjects } from './removal/removal.ts';
+import { retriedServices } from './rollbacks/rollback-jobs.ts';
+import { heldRoutes } from './routes/routes.ts';
 import { keepsScale } from '../../proto/model/stacks/kept-scale.ts';
 import { changesOfStep, completeStep, exitedTasks, isRunningCheck, rollbackSteps } from './steps.ts';
-import { namesIn, storedStack } from './stored-stack.ts';
+import { lastWorkingOf, namesIn, storedStack } from './stored/stored-stack.ts';
 import { ended, recovering, rollingBack, withFailure, withWayBack, type Ending } from './transitions.ts';
 import {
   hasUndoneItself,
-  lastWorkingOf,
   needsCheckpoint,
   rollsStackBack,
   upgradedDatabases,
   wantsStackRollback,
   warningsOfPlainRollback,
-} from './way-back.ts';
+} from './rollbacks/way-back.ts';
 import type { StackWriter } from './writer.ts';
 
 const routesUnproven = { kind: 'routes-unproven', params: {} } as const;

@@ -7,7 +7,7 @@ import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { deadlineOf, decide, errorOf, type Decision } from './plan.ts';
-import { RevisionVerifier } from './revision-verifier.ts';
+import { RevisionVerifier } from './waits/revision-verifier.ts';
 import type { StackWriter } from './writer.ts';
 
 export interface DeployerOptions {

@@ -2,7 +2,7 @@ import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Deployment } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { restoredSpecs } from './job-wait.ts';
+import { restoredSpecs } from './waits/job-wait.ts';
 
 /** What a deploy or a rollback has yet to do to services after the present transaction. */
 export interface Remainder {

@@ -27,13 +27,13 @@ import { awaitedJobsAmong, clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { noDataPlan, planDeployData, planRollbackData, type DataPlan } from './data/plan.ts';
 import type { RollbackTarget } from './data/revision-data.ts';
-import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
-import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
+import { Handovers, stopped as stoppedSpec, type Handover } from './services/handover.ts';
+import { awaitsSuccessor, mayLinger, releaseSteps } from './services/release.ts';
 import { noRemainder, remainderOf, type Remainder } from './remainder.ts';
-import { completedOnCheckpoint } from './job-results.ts';
-import { dependenciesOf, isGivenUp, jobBatches, jobsAmong } from './rollback-jobs.ts';
-import { startOrder, type Batch, type StartOrder } from './start-order.ts';
-import { storedStack, type ViewedStack } from './stored-stack.ts';
+import { completedOnCheckpoint } from './rollbacks/job-results.ts';
+import { dependenciesOf, isGivenUp, jobBatches, jobsAmong } from './rollbacks/rollback-jobs.ts';
+import { startOrder, type Batch, type StartOrder } from './services/start-order.ts';
+import { storedStack, type ViewedStack } from './stored/stored-stack.ts';
 
 /**
  * How long a service is watched after it takes over a route, which is when it gets its first requests. The proxies read their request

@@ -80,6 +80,14 @@ export function checkBackupImports({ path, text }: SourceFile): string[] {
     .map((name) => `${path}: backups must not import ${name} from deployments`);
 }
 
+/** The rules for a stack's data stand below the engine that uses them, so they import no other part of it than the stored records. */
+export function checkDeploymentDataImports({ path, imports }: SourceFile): string[] {
+  if (!/^manager\/deployments\/(data|stored)\//.test(path) || isTest(path)) return [];
+  return imports
+    .filter(({ target }) => /^manager\/deployments\/(?!data\/|stored\/)/.test(target))
+    .map(({ target }) => `${path}: must not import the engine (${target})`);
+}
+
 function checkImport(path: string, one: Import): string[] {
   const from = topDirectory(path);
   const to = topDirectory(one.target);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import {
   checkBackupImports,
+  checkDeploymentDataImports,
   checkImports,
   checkPurity,
   findCycles,
@@ -28,6 +29,10 @@ test('programs and components import only lower layers', () => {
 
 test('backups use deployments only to create and remove stacks', () => {
   expectNone(sources.flatMap(checkBackupImports));
+});
+
+test("the rules for a stack's data do not import the engine of deployments", () => {
+  expectNone(sources.flatMap(checkDeploymentDataImports));
 });
 
 test('every manager, agent and CLI component belongs to a layer', () => {

@@ -6,7 +6,7 @@ import { isSameImage } from '../../../proto/model/services/rollback-hazard.ts';
 import { hasCompleted, replacesTasks } from '../../orchestrator/index.ts';
 import { graphOf, reachedBy, runsOnce, type StackGraph, type View } from '../../store/index.ts';
 import { dataOf } from '../../volumes/inventory/data-inventory.ts';
-import { storedStack } from '../stored-stack.ts';
+import { storedStack } from '../stored/stored-stack.ts';
 import { localCopiesOf, sharedDataOf } from './local-copies.ts';
 
 /**

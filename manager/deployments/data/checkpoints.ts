@@ -10,8 +10,8 @@ import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
-import { updateStack } from '../stack.ts';
-import { lastRelease } from '../stored-stack.ts';
+import { updateStack } from '../stored/stack.ts';
+import { lastRelease } from '../stored/stored-stack.ts';
 import { hasOtherImage } from './affected.ts';
 import { hostnameOf } from './local-copies.ts';
 

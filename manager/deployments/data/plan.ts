@@ -17,7 +17,7 @@ import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { epochOf, rollbackWithData, undoAdviceFor } from './replaced.ts';
-import { lastWorkingOf } from '../way-back.ts';
+import { lastWorkingOf } from '../stored/stored-stack.ts';
 import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
 import { planCheckpoint } from './checkpoint-plan.ts';

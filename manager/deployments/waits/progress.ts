@@ -1,6 +1,6 @@
-import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
-import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { WaitCondition } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
+import type { WaitProgress } from '../../../proto/gen/tallship/v1/WaitProgress.ts';
 import {
   isGlobal,
   isJob,
@@ -10,7 +10,7 @@ import {
   type Node,
   type Service,
   type Task,
-} from '../../proto/model/index.ts';
+} from '../../../proto/model/index.ts';
 import {
   healthWarning,
   judge,
@@ -19,26 +19,26 @@ import {
   restartWarning,
   type Goal,
   type Progress,
-} from '../../proto/model/services/convergence.ts';
-import { isActiveOnDownNode, judgedTasks, lostTaskWarning } from '../../proto/model/services/lost-tasks.ts';
-import { hasEnded, judgeStop, whereIs } from '../../proto/model/services/stop-rule.ts';
-import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
-import { blocksSpec } from '../../proto/model/services/pre-start.ts';
-import { isRetried, retriesUntilMsOf } from '../../proto/model/services/release-crashes.ts';
-import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
-import { lackingPlacementOf } from '../../proto/model/services/constraint.ts';
-import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
-import { ofAnyVersion, runsCanary, type Awaited } from '../../proto/model/services/wait-rule.ts';
-import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
-import { withUnallocated } from '../allocator/index.ts';
-import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../store/index.ts';
-import { preparationFor } from '../volumes/index.ts';
-import { operationIdOf } from '../volumes/kept/index.ts';
-import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
-import { holdsOldPort } from './handover.ts';
+} from '../../../proto/model/services/convergence.ts';
+import { isActiveOnDownNode, judgedTasks, lostTaskWarning } from '../../../proto/model/services/lost-tasks.ts';
+import { hasEnded, judgeStop, whereIs } from '../../../proto/model/services/stop-rule.ts';
+import { awaitsOtherPort } from '../../../proto/model/routes/routes.ts';
+import { blocksSpec } from '../../../proto/model/services/pre-start.ts';
+import { isRetried, retriesUntilMsOf } from '../../../proto/model/services/release-crashes.ts';
+import { awaitsRequests } from '../../../proto/model/services/release-watch.ts';
+import { lackingPlacementOf } from '../../../proto/model/services/constraint.ts';
+import { hasFailed, isActive, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
+import { ofAnyVersion, runsCanary, type Awaited } from '../../../proto/model/services/wait-rule.ts';
+import { isRelease, isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
+import { withUnallocated } from '../../allocator/index.ts';
+import { commandToEnd, describeJobWait, runningJobsOf, type View } from '../../store/index.ts';
+import { preparationFor } from '../../volumes/index.ts';
+import { operationIdOf } from '../../volumes/kept/index.ts';
+import { cloneRequestOf, clonesAnything } from '../clones/clone-plan.ts';
+import { holdsOldPort } from '../services/handover.ts';
 import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
-import { isPaused } from './lifecycle.ts';
-import { hasOldTask } from './release.ts';
+import { isPaused } from '../services/lifecycle.ts';
+import { hasOldTask } from '../services/release.ts';
 
 /** The name of the progress line of a wait for routes. No service can have this name. */
 export const routeWaitName = '(routes)';

@@ -1,13 +1,13 @@
 /** Finds the running job that a deployment must wait for, because its steps would interrupt the job or clone its half-written data. */
-import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
-import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, isJob, optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
-import { isRelease } from '../../proto/model/stacks/deployment.ts';
-import { restoredSpec } from '../../proto/model/stacks/kept-scale.ts';
-import { planStack } from '../../proto/model/stacks/stack-plan.ts';
-import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
-import { replacesTasks } from '../orchestrator/index.ts';
+import type { DeploymentStep } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { WaitProgress } from '../../../proto/gen/tallship/v1/WaitProgress.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual, isJob, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
+import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
+import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
+import { withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
+import { replacesTasks } from '../../orchestrator/index.ts';
 import {
   awaitedJobsAmong,
   describeJobWait,
@@ -16,9 +16,9 @@ import {
   mayUse,
   runningJobs,
   type View,
-} from '../store/index.ts';
-import { retriedServices } from './rollback-jobs.ts';
-import { storedStack } from './stored-stack.ts';
+} from '../../store/index.ts';
+import { retriedServices } from '../rollbacks/rollback-jobs.ts';
+import { storedStack } from '../stored/stored-stack.ts';
 
 /** The steps that can stop tasks. The steps of `stack stop` and `stack rm` are not among them, because those commands end jobs. */
 const replacing: ReadonlySet<string> = new Set([

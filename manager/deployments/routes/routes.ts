@@ -2,20 +2,20 @@
  * Compares a stack's routes before and after a deploy or rollback, without side effects. Routes are matched by name, whichever service has
  * them.
  */
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
-import { formatRoute, matchRoute } from '../../proto/model/routes/domain-name.ts';
-import { optionsOf, type Deployment, type Service } from '../../proto/model/index.ts';
-import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
-import { hadRouteDown } from '../../proto/model/legacy/error-kinds.ts';
-import { isVerified } from '../../proto/model/stacks/revisions.ts';
-import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../proto/model/routes/routes.ts';
-import { isActive } from '../../proto/model/services/task-status.ts';
-import { isRelease, isRollback, outcomeOf } from '../../proto/model/stacks/deployment.ts';
-import { slowStartDeadline } from '../orchestrator/index.ts';
-import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../routes/index.ts';
-import { clusterVersion, mayUse, type View } from '../store/index.ts';
-import type { Assessment } from './progress.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { RouteNames } from '../../../proto/gen/tallship/v1/RouteNames.ts';
+import { formatRoute, matchRoute } from '../../../proto/model/routes/domain-name.ts';
+import { optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
+import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
+import { hadRouteDown } from '../../../proto/model/legacy/error-kinds.ts';
+import { isVerified } from '../../../proto/model/stacks/revisions.ts';
+import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../../proto/model/routes/routes.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
+import { isRelease, isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
+import { slowStartDeadline } from '../../orchestrator/index.ts';
+import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../../routes/index.ts';
+import { clusterVersion, mayUse, type View } from '../../store/index.ts';
+import type { Assessment } from '../waits/progress.ts';
 
 type LiveProxies = () => readonly IngressNodeState[];
 

@@ -25,13 +25,13 @@ import { localSource } from '../../volumes/inventory/node-inventory.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { describeCopy, listsCheckpoint } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
-import { awaitedJob } from '../job-wait.ts';
+import { awaitedJob } from '../waits/job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { errorOf } from '../plan.ts';
 import { cleanupJobsOf } from './checkpoint-cleanup.ts';
-import { addCheckpoint, earlierWaysBackOf } from './checkpoints.ts';
-import { contains, localCopiesOf, type LocalCopy } from './local-copies.ts';
-import { predatesRestore } from './replaced.ts';
+import { addCheckpoint, earlierWaysBackOf } from '../data/checkpoints.ts';
+import { contains, localCopiesOf, type LocalCopy } from '../data/local-copies.ts';
+import { predatesRestore } from '../data/replaced.ts';
 
 export interface CheckpointerOptions extends Omit<DeployerOptions, 'requests'> {
   readonly steps: Steps<CheckpointStep, CheckpointReply>;

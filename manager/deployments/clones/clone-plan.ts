@@ -1,23 +1,23 @@
 /** Decides which data of another stack a deploy clones, on which node, and under which name. */
 import { hash } from 'node:crypto';
-import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isWithin } from '../../proto/model/images/content.ts';
-import { versionOf } from '../../proto/model/cluster/format-version.ts';
-import { repositoryOf } from '../../proto/model/rights/image-rights.ts';
-import { describeSource, isBindSource, isGlobal, mountsOf, normalizeSource } from '../../proto/model/index.ts';
-import type { Copy, DataMount, Deployment, Node, Service } from '../../proto/model/index.ts';
-import { nameInPreview } from '../../proto/model/stacks/preview-names.ts';
-import { dataLocationOf } from '../../proto/model/data/project-data.ts';
-import { backupLabel, withoutSettings, type Labels } from '../../proto/model/data/replication-options.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { AppError } from '../../proto/rpc/index.ts';
-import type { View } from '../store/index.ts';
-import { anonymousVolumesOf, mountsAnonymous } from '../volumes/inventory/anonymous.ts';
-import { dataOf, disposesOf, type DataEntry } from '../volumes/inventory/data-inventory.ts';
-import { isMissing, isRolledBack, pinsNothing, stateOn } from '../volumes/inventory/node-inventory.ts';
-import { stacksOfVolume } from '../volumes/stack-ownership.ts';
-import { currentCopies, emptyVolume } from '../volumes/volumes.ts';
+import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin } from '../../../proto/model/images/content.ts';
+import { versionOf } from '../../../proto/model/cluster/format-version.ts';
+import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
+import { describeSource, isBindSource, isGlobal, mountsOf, normalizeSource } from '../../../proto/model/index.ts';
+import type { Copy, DataMount, Deployment, Node, Service } from '../../../proto/model/index.ts';
+import { nameInPreview } from '../../../proto/model/stacks/preview-names.ts';
+import { dataLocationOf } from '../../../proto/model/data/project-data.ts';
+import { backupLabel, withoutSettings, type Labels } from '../../../proto/model/data/replication-options.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { anonymousVolumesOf, mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
+import { dataOf, disposesOf, type DataEntry } from '../../volumes/inventory/data-inventory.ts';
+import { isMissing, isRolledBack, pinsNothing, stateOn } from '../../volumes/inventory/node-inventory.ts';
+import { stacksOfVolume } from '../../volumes/stack-ownership.ts';
+import { currentCopies, emptyVolume } from '../../volumes/volumes.ts';
 
 export interface CloneRequest {
   readonly stack: string;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../proto/base/index.ts';
-import { createMemoryStore } from '../store/index.ts';
+import { VirtualClock } from '../../../proto/base/index.ts';
+import { createMemoryStore } from '../../store/index.ts';
 import { RevisionVerifier } from './revision-verifier.ts';
-import type { StackWriter } from './writer.ts';
+import type { StackWriter } from '../writer.ts';
 
 test('the verifier reads only the revisions whose domains were down, and sets no timer without them', async (t) => {
   const [store, clock] = [createMemoryStore(), new VirtualClock()];

@@ -1,17 +1,17 @@
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import { withoutAutoscaleLabel } from '../../proto/model/services/autoscale.ts';
-import { withoutDomainLabels } from '../../proto/model/routes/domain-labels.ts';
-import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../proto/model/index.ts';
-import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
-import { portOfSpec, withDomainPort } from '../../proto/model/routes/routes.ts';
-import type { View } from '../store/index.ts';
-import { DataPreview } from '../volumes/index.ts';
-import { keepScaleLabel } from '../../proto/model/stacks/kept-scale.ts';
-import { PortIndex } from '../../proto/model/network/port-index.ts';
-import { fixedPorts, mergePorts, type PortRange } from '../../proto/model/network/port-range.ts';
-import { divideAllocated } from '../../proto/model/network/held-ports.ts';
-import { isKeptOffNodes, noNodeConstraint } from '../../proto/model/services/constraint.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { WaitConditionInput } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
+import { withoutAutoscaleLabel } from '../../../proto/model/services/autoscale.ts';
+import { withoutDomainLabels } from '../../../proto/model/routes/domain-labels.ts';
+import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
+import { portOfSpec, withDomainPort } from '../../../proto/model/routes/routes.ts';
+import type { View } from '../../store/index.ts';
+import { DataPreview } from '../../volumes/index.ts';
+import { keepScaleLabel } from '../../../proto/model/stacks/kept-scale.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { fixedPorts, mergePorts, type PortRange } from '../../../proto/model/network/port-range.ts';
+import { divideAllocated } from '../../../proto/model/network/held-ports.ts';
+import { isKeptOffNodes, noNodeConstraint } from '../../../proto/model/services/constraint.ts';
 
 /** A spec that runs no task and holds no port or domain. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {

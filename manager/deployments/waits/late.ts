@@ -1,8 +1,8 @@
 /** Follows a deploy or rollback that has failed only because it stopped waiting. Its updates continue, so its revision may still work. */
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { Deployment } from '../../proto/model/index.ts';
-import { isAutomaticRollback } from '../../proto/model/stacks/deployment.ts';
-import type { View } from '../store/index.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { Deployment } from '../../../proto/model/index.ts';
+import { isAutomaticRollback } from '../../../proto/model/stacks/deployment.ts';
+import type { View } from '../../store/index.ts';
 
 /** The revision of such a deployment. Undefined for any other deployment. */
 export function lateRevisionOf(view: View, deployment: Deployment): Revision | undefined {

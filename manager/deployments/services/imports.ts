@@ -1,5 +1,5 @@
-import type { Deployment, Service } from '../../proto/model/index.ts';
-import type { Transaction } from '../store/index.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
+import type { Transaction } from '../../store/index.ts';
 
 /** Keeps visitors from the services of an import, unless the client has already finished the import for the earlier services. */
 export function markImporting(

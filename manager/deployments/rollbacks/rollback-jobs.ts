@@ -1,13 +1,13 @@
 /** Decides which jobs a rollback runs again, and what each of them waits for. */
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { ServiceDependency } from '../../proto/gen/tallship/v1/ServiceDependency.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import { isJob, optionsOf, type Deployment } from '../../proto/model/index.ts';
-import { hasStoppedByFailure } from '../../proto/model/services/convergence.ts';
-import { mayBeGivenUp } from '../../proto/model/stacks/adapt-stack.ts';
-import { isRollback } from '../../proto/model/stacks/deployment.ts';
-import { clusterVersion, type View } from '../store/index.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceDependency } from '../../../proto/gen/tallship/v1/ServiceDependency.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { WaitCondition } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
+import { isJob, optionsOf, type Deployment } from '../../../proto/model/index.ts';
+import { hasStoppedByFailure } from '../../../proto/model/services/convergence.ts';
+import { mayBeGivenUp } from '../../../proto/model/stacks/adapt-stack.ts';
+import { isRollback } from '../../../proto/model/stacks/deployment.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 
 /** Jobs that a rollback restores together, once the conditions are met. */
 export interface JobBatch {

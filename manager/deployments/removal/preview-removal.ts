@@ -1,15 +1,15 @@
 /** Updates a preview's record during its removal. */
-import { command } from '../../proto/base/text/command-line.ts';
-import { withoutNewerFields } from '../../proto/gate/marks.ts';
-import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
-import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { certificateId } from '../../proto/model/routes/certificates.ts';
-import { foreignImagesOf, ownsImage } from '../../proto/model/rights/image-rights.ts';
-import { optionsOf, type Service } from '../../proto/model/index.ts';
-import { previewImageOf } from '../../proto/model/stacks/preview-names.ts';
-import { clusterVersion, type Transaction, type View } from '../store/index.ts';
-import { updateStack } from './stack.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
+import { withoutNewerFields } from '../../../proto/gate/marks.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { Preview } from '../../../proto/gen/tallship/v1/Preview.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { certificateId } from '../../../proto/model/routes/certificates.ts';
+import { foreignImagesOf, ownsImage } from '../../../proto/model/rights/image-rights.ts';
+import { optionsOf, type Service } from '../../../proto/model/index.ts';
+import { previewImageOf } from '../../../proto/model/stacks/preview-names.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { updateStack } from '../stored/stack.ts';
 
 /**
  * The stack's preview record, or undefined if the cluster was restored since the preview's last deploy. The volumes with that stack's name

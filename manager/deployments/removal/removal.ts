@@ -1,25 +1,25 @@
 /** Removes a stack: its services, then what they used, and on request its volumes. */
-import { command } from '../../proto/base/text/command-line.ts';
-import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
-import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
-import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
-import type { RemovalPlan } from '../../proto/gen/tallship/v1/RemovalPlan.ts';
-import type { RemovalRequest } from '../../proto/gen/tallship/v1/RemovalRequest.ts';
-import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { backupConfigId } from '../../proto/model/backups/backups.ts';
-import { isWithin, managedPathOf } from '../../proto/model/images/content.ts';
-import { isBindSource, type Service } from '../../proto/model/index.ts';
-import { stackOfLabels } from '../../proto/model/services/service-options.ts';
-import { describeRelease, releaseNetwork } from '../../proto/model/network/shared-network.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { AppError } from '../../proto/rpc/index.ts';
-import { clusterVersion, projectsDirectories, type Transaction, type View } from '../store/index.ts';
-import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../volumes/index.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
+import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { DeploymentStep, DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
+import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
+import type { RemovalRequest } from '../../../proto/gen/tallship/v1/RemovalRequest.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { backupConfigId } from '../../../proto/model/backups/backups.ts';
+import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
+import { isBindSource, type Service } from '../../../proto/model/index.ts';
+import { stackOfLabels } from '../../../proto/model/services/service-options.ts';
+import { describeRelease, releaseNetwork } from '../../../proto/model/network/shared-network.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { clusterVersion, projectsDirectories, type Transaction, type View } from '../../store/index.ts';
+import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../../volumes/index.ts';
 import { currentPreviewOf, markRemoving } from './preview-removal.ts';
-import { updateStack } from './stack.ts';
-import { completeChange, completeStep, waitSteps } from './steps.ts';
-import { storedStack } from './stored-stack.ts';
-import type { StackWriter } from './writer.ts';
+import { updateStack } from '../stored/stack.ts';
+import { completeChange, completeStep, waitSteps } from '../steps.ts';
+import { storedStack } from '../stored/stored-stack.ts';
+import type { StackWriter } from '../writer.ts';
 
 /**
  * The services that a stack removal covers, including those from an earlier removal that are still stopping, and the jobs of `stack run`.

@@ -8,7 +8,7 @@ import { isEqual } from '../../../proto/model/index.ts';
 import { clusterVersion, type AgreedDate, type Store, type View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
 import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
-import { guardedCopiesOf, updateCheckpoints, withoutCopies } from './checkpoints.ts';
+import { guardedCopiesOf, updateCheckpoints, withoutCopies } from '../data/checkpoints.ts';
 
 interface Ports {
   readonly store: Store;

@@ -1,9 +1,9 @@
 /**
  * Stops, starts and restarts services without changing their specs, so that these actions create no revision and no rollback undoes them.
  */
-import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
-import type { LifecycleRequest } from '../../proto/gen/tallship/v1/LifecycleRequest.ts';
-import type { ServiceDependency } from '../../proto/gen/tallship/v1/ServiceDependency.ts';
+import type { DeploymentStep, DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { LifecycleRequest } from '../../../proto/gen/tallship/v1/LifecycleRequest.ts';
+import type { ServiceDependency } from '../../../proto/gen/tallship/v1/ServiceDependency.ts';
 import {
   compareTaskStates,
   isFinal,
@@ -12,13 +12,13 @@ import {
   optionsOf,
   type Service,
   type Task,
-} from '../../proto/model/index.ts';
-import { hasFailed, isActive, isHeld, isServing, slotOf } from '../../proto/model/services/task-status.ts';
-import { settleMs } from '../../proto/model/services/wait-rule.ts';
-import { AppError } from '../../proto/rpc/index.ts';
-import { awaitedJobsAmong, memberServices, type Transaction, type View } from '../store/index.ts';
-import { completeStep } from './steps.ts';
-import { storedStack } from './stored-stack.ts';
+} from '../../../proto/model/index.ts';
+import { hasFailed, isActive, isHeld, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
+import { settleMs } from '../../../proto/model/services/wait-rule.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { awaitedJobsAmong, memberServices, type Transaction, type View } from '../../store/index.ts';
+import { completeStep } from '../steps.ts';
+import { storedStack } from '../stored/stored-stack.ts';
 
 /** The maximum number of batches in a rolling restart, which limits the deployment's steps. */
 const batchesMax = 20;

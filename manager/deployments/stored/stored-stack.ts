@@ -1,10 +1,12 @@
-import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
-import { adaptStack, mayBeGivenUp } from '../../proto/model/stacks/adapt-stack.ts';
-import type { Deployment, Service } from '../../proto/model/index.ts';
-import { isRelease } from '../../proto/model/stacks/deployment.ts';
-import type { StoredStack } from '../../proto/model/stacks/stack-plan.ts';
-import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
-import type { View } from '../store/index.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import { adaptStack, mayBeGivenUp } from '../../../proto/model/stacks/adapt-stack.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
+import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
+import type { StoredStack } from '../../../proto/model/stacks/stack-plan.ts';
+import { withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
+import type { View } from '../../store/index.ts';
 
 export interface ViewedStack extends StoredStack {
   readonly services: readonly Service[];
@@ -47,4 +49,9 @@ export function adaptedStack(view: View, stack: string, desired: DesiredStack): 
 /** The stack's newest deploy or rollback. */
 export function lastRelease(view: View, stack: string): Deployment | undefined {
   return view.lookup('DEPLOYMENT', 'stack', stack).findLast(isRelease);
+}
+
+export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {
+  const working = lastWorking(history.map(({ summary }) => summary));
+  return history.find(({ summary }) => summary === working);
 }

@@ -1,27 +1,35 @@
 /** Carries out STEP_CLONE_DATA and STEP_DELETE_FILES, and discards the clones of deployments that ended without completing them. */
-import type { Running } from '../../proto/base/index.ts';
-import type { StepAction } from '../../proto/gen/tallship/v1/StepAction.ts';
-import type { UnfinishedClone } from '../../proto/gen/tallship/v1/UnfinishedClone.ts';
-import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backups/backup-labels.ts';
-import type { CloneItem, CloneStep } from '../../proto/model/data/clone-steps.ts';
-import { isWithin, managedPathOf } from '../../proto/model/images/content.ts';
-import { versionOf } from '../../proto/model/cluster/format-version.ts';
-import { describeSource, isEqual, type Deployment } from '../../proto/model/index.ts';
-import type { Steps } from '../../proto/model/data/steps.ts';
-import { AppError, toAppError } from '../../proto/rpc/index.ts';
-import { projectsDirectories, type Transaction, type View } from '../store/index.ts';
-import { retrySteps, runStep, startJobs, stepLimitsMs, untilStored, whenConnected, type Job } from '../store/jobs.ts';
-import { explainBlocked, holdOn } from '../volumes/hold.ts';
-import { localSource, reportsAll } from '../volumes/inventory/node-inventory.ts';
-import { recordStale } from '../volumes/kept/stale.ts';
-import { copyOn, currentCopies, emptyVolume, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
-import { DeploymentUpdate } from './apply.ts';
+import type { Running } from '../../../proto/base/index.ts';
+import type { StepAction } from '../../../proto/gen/tallship/v1/StepAction.ts';
+import type { UnfinishedClone } from '../../../proto/gen/tallship/v1/UnfinishedClone.ts';
+import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labels.ts';
+import type { CloneItem, CloneStep } from '../../../proto/model/data/clone-steps.ts';
+import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
+import { versionOf } from '../../../proto/model/cluster/format-version.ts';
+import { describeSource, isEqual, type Deployment } from '../../../proto/model/index.ts';
+import type { Steps } from '../../../proto/model/data/steps.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import { projectsDirectories, type Transaction, type View } from '../../store/index.ts';
+import {
+  retrySteps,
+  runStep,
+  startJobs,
+  stepLimitsMs,
+  untilStored,
+  whenConnected,
+  type Job,
+} from '../../store/jobs.ts';
+import { explainBlocked, holdOn } from '../../volumes/hold.ts';
+import { localSource, reportsAll } from '../../volumes/inventory/node-inventory.ts';
+import { recordStale } from '../../volumes/kept/stale.ts';
+import { copyOn, currentCopies, emptyVolume, newCopy, Volumes, withCopy } from '../../volumes/volumes.ts';
+import { DeploymentUpdate } from '../apply.ts';
 import { cloneRequestOf, planClones, type Clone, type ClonePlan } from './clone-plan.ts';
-import { explainJobHold, unfinishedJobWarnings } from './job-wait.ts';
-import type { DeployerOptions } from './loop.ts';
-import { deadlineOf, errorOf } from './plan.ts';
-import { builtImagesOf } from './preview-removal.ts';
-import { updateStack } from './stack.ts';
+import { explainJobHold, unfinishedJobWarnings } from '../waits/job-wait.ts';
+import type { DeployerOptions } from '../loop.ts';
+import { deadlineOf, errorOf } from '../plan.ts';
+import { builtImagesOf } from '../removal/preview-removal.ts';
+import { updateStack } from '../stored/stack.ts';
 
 export interface ClonerOptions extends Omit<DeployerOptions, 'requests'> {
   readonly steps: Steps<CloneStep, unknown>;

@@ -1,10 +1,10 @@
 /** Decides in which order a deploy writes its services, and what each batch waits for. */
-import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import { judge } from '../../proto/model/services/convergence.ts';
-import { judgedTasks } from '../../proto/model/services/lost-tasks.ts';
-import type { View } from '../store/index.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { WaitCondition } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
+import { judge } from '../../../proto/model/services/convergence.ts';
+import { judgedTasks } from '../../../proto/model/services/lost-tasks.ts';
+import type { View } from '../../store/index.ts';
 
 export interface Batch {
   readonly services: readonly ServiceSpec[];

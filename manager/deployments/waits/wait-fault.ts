@@ -1,9 +1,9 @@
-import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
-import type { Fault } from '../../proto/model/health/faults/fault.ts';
-import { releaseFault, taskFaultOf, updateFaultOf } from '../../proto/model/health/recorded-faults.ts';
-import { isUpToDate, type Service } from '../../proto/model/index.ts';
-import { isActive } from '../../proto/model/services/task-status.ts';
-import type { View } from '../store/index.ts';
+import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
+import { releaseFault, taskFaultOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { isUpToDate, type Service } from '../../../proto/model/index.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
+import type { View } from '../../store/index.ts';
 
 interface FailedWait {
   readonly error: DeploymentError;

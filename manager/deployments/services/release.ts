@@ -2,12 +2,12 @@
  * Keeps the services and settings that a deploy or rollback removes until the old tasks, which may still need them, have stopped. Such a
  * deployment is called a release here.
  */
-import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { formatRoute } from '../../proto/model/routes/domain-name.ts';
-import { occupiesNode, optionsOf, type Service } from '../../proto/model/index.ts';
-import { replacesTasks, runsOldTask, withdrawsSettings } from '../orchestrator/index.ts';
-import { clusterVersion, type View } from '../store/index.ts';
+import type { DeploymentStep, DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { occupiesNode, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { replacesTasks, runsOldTask, withdrawsSettings } from '../../orchestrator/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 
 /** Whether the service has a task that runs another spec than its stored one. */
 export function hasOldTask(view: View, id: string): boolean {

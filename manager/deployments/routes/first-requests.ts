@@ -1,17 +1,17 @@
 /** Watches the visitors' first requests to a service that has no earlier release to compare with, without side effects. */
-import { tsctl } from '../../proto/base/text/command-line.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import { errorMargin } from '../../proto/model/health/request-health.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import { judge, raisesDoubt } from '../../proto/model/health/verdict.ts';
-import { isUpToDate, type Deployment, type Service } from '../../proto/model/index.ts';
-import { formatRoute } from '../../proto/model/routes/domain-name.ts';
-import { domainOf } from '../../proto/model/routes/routes.ts';
-import { updateWarning } from '../../proto/model/services/convergence.ts';
-import { releaseWatchMsOf } from '../../proto/model/services/release-watch.ts';
-import { countOfTasks, type RequestHistory } from '../routes/index.ts';
-import type { View } from '../store/index.ts';
-import type { Assessment } from './progress.ts';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import { errorMargin } from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { judge, raisesDoubt } from '../../../proto/model/health/verdict.ts';
+import { isUpToDate, type Deployment, type Service } from '../../../proto/model/index.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { updateWarning } from '../../../proto/model/services/convergence.ts';
+import { releaseWatchMsOf } from '../../../proto/model/services/release-watch.ts';
+import { countOfTasks, type RequestHistory } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import type { Assessment } from '../waits/progress.ts';
 
 export type Requests = Pick<RequestHistory, 'reports'>;
 

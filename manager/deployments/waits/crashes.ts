@@ -1,11 +1,11 @@
 /** Watches the services that a deployment has changed for crashes, in every wait step until the deployment ends. */
-import type { Deployment, Service } from '../../proto/model/index.ts';
-import { judge } from '../../proto/model/services/convergence.ts';
-import { crashHold, hasCrashed, retriesUntilMsOf } from '../../proto/model/services/release-crashes.ts';
-import { isRelease } from '../../proto/model/stacks/deployment.ts';
-import type { View } from '../store/index.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
+import { judge } from '../../../proto/model/services/convergence.ts';
+import { crashHold, hasCrashed, retriesUntilMsOf } from '../../../proto/model/services/release-crashes.ts';
+import { isRelease } from '../../../proto/model/stacks/deployment.ts';
+import type { View } from '../../store/index.ts';
 import { excuseOf, type Assessment } from './progress.ts';
-import { isRunningCheck } from './steps.ts';
+import { isRunningCheck } from '../steps.ts';
 
 export interface Crash extends Assessment {
   /** See `CrashHold.untilMs`. */

@@ -1,17 +1,17 @@
 /** Records a revision as healthy once it works, if its deploy stopped waiting for it, or ended with a domain down or unchecked. */
-import type { Clock } from '../../proto/base/index.ts';
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import { optionsOf, type Service } from '../../proto/model/index.ts';
-import { judge } from '../../proto/model/services/convergence.ts';
-import { judgedTasks } from '../../proto/model/services/lost-tasks.ts';
-import { settleMs } from '../../proto/model/services/wait-rule.ts';
-import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
-import { awaitsVerdict, liveProxies, type Proxies } from '../routes/index.ts';
-import type { Store, View } from '../store/index.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import { optionsOf, type Service } from '../../../proto/model/index.ts';
+import { judge } from '../../../proto/model/services/convergence.ts';
+import { judgedTasks } from '../../../proto/model/services/lost-tasks.ts';
+import { settleMs } from '../../../proto/model/services/wait-rule.ts';
+import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
+import { awaitsVerdict, liveProxies, type Proxies } from '../../routes/index.ts';
+import type { Store, View } from '../../store/index.ts';
 import { lateRevisionOf } from './late.ts';
-import { areRoutesProven } from './routes.ts';
-import { lastRelease } from './stored-stack.ts';
-import type { StackWriter } from './writer.ts';
+import { areRoutesProven } from '../routes/routes.ts';
+import { lastRelease } from '../stored/stored-stack.ts';
+import type { StackWriter } from '../writer.ts';
 
 export interface RevisionVerifierOptions {
   readonly store: Store;

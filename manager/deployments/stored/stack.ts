@@ -1,12 +1,12 @@
 /** Creates, updates and removes a stack's `Stack` record. */
-import type { DeployInputs } from '../../proto/gen/tallship/v1/DeployInputs.ts';
-import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
-import type { EnvironmentSource } from '../../proto/gen/tallship/v1/EnvironmentSource.ts';
-import type { Stack } from '../../proto/gen/tallship/v1/Stack.ts';
-import { isEqual } from '../../proto/model/index.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { mergeDeployedFiles, noInputs } from '../../proto/model/stacks/stored-variables.ts';
-import { clusterVersion, type Transaction } from '../store/index.ts';
+import type { DeployInputs } from '../../../proto/gen/tallship/v1/DeployInputs.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { EnvironmentSource } from '../../../proto/gen/tallship/v1/EnvironmentSource.ts';
+import type { Stack } from '../../../proto/gen/tallship/v1/Stack.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { mergeDeployedFiles, noInputs } from '../../../proto/model/stacks/stored-variables.ts';
+import { clusterVersion, type Transaction } from '../../store/index.ts';
 
 type Content = Pick<
   Stack,

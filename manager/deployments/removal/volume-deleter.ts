@@ -1,18 +1,18 @@
 /** Deletes the volumes of a stack that is being removed (the deployment step STEP_DELETE_VOLUMES). */
-import { type Running } from '../../proto/base/index.ts';
-import { waitToRetry } from '../../proto/base/retry.ts';
-import { command } from '../../proto/base/text/command-line.ts';
-import type { DeleteVolumeStepRequest } from '../../proto/gen/tallship/v1/DeleteVolumeStepRequest.ts';
-import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
-import type { Deployment } from '../../proto/model/index.ts';
-import type { Steps } from '../../proto/model/data/steps.ts';
-import { AppError, toAppError } from '../../proto/rpc/index.ts';
-import type { View } from '../store/index.ts';
-import { startJobs, stepDeadline, stepLimitsMs, untilStored, withDeadline } from '../store/jobs.ts';
-import { existingEntryOf, forgetCopy, listCopies, requireNoHold } from '../volumes/index.ts';
-import { DeploymentUpdate } from './apply.ts';
-import type { DeployerOptions } from './loop.ts';
-import { errorOf } from './plan.ts';
+import { type Running } from '../../../proto/base/index.ts';
+import { waitToRetry } from '../../../proto/base/retry.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
+import type { DeleteVolumeStepRequest } from '../../../proto/gen/tallship/v1/DeleteVolumeStepRequest.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import type { Deployment } from '../../../proto/model/index.ts';
+import type { Steps } from '../../../proto/model/data/steps.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { startJobs, stepDeadline, stepLimitsMs, untilStored, withDeadline } from '../../store/jobs.ts';
+import { existingEntryOf, forgetCopy, listCopies, requireNoHold } from '../../volumes/index.ts';
+import { DeploymentUpdate } from '../apply.ts';
+import type { DeployerOptions } from '../loop.ts';
+import { errorOf } from '../plan.ts';
 import { describeKept, keyOf, reasonToKeep } from './removal.ts';
 
 export interface VolumeDeleterOptions extends Omit<DeployerOptions, 'requests'> {

@@ -1,23 +1,30 @@
 /** Decides which rollback can undo a failed deployment: a plain one, one with data, or none. */
-import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
-import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import { dataMountsOf, isJob, optionsOf, ownerOfSlot, type Deployment, type Service } from '../../proto/model/index.ts';
-import { isRolledBack } from '../../proto/model/services/convergence.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import {
+  dataMountsOf,
+  isJob,
+  optionsOf,
+  ownerOfSlot,
+  type Deployment,
+  type Service,
+} from '../../../proto/model/index.ts';
+import { isRolledBack } from '../../../proto/model/services/convergence.ts';
 import {
   hasRunOtherImage,
   hasStarted,
   isSameImage,
   isUpgradedDatabase,
   type Image,
-} from '../../proto/model/services/rollback-hazard.ts';
-import { isRollback } from '../../proto/model/stacks/deployment.ts';
-import { lastWorking } from '../../proto/model/stacks/revisions.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
-import { graphOf, reachedBy, type View } from '../store/index.ts';
-import { mounts } from '../volumes/inventory/spec-mounts.ts';
-import { localCopiesOf } from './data/local-copies.ts';
-import { rollbackWithData } from './data/replaced.ts';
-import { dataOfRevision, hasCheckpoint } from './data/revision-data.ts';
+} from '../../../proto/model/services/rollback-hazard.ts';
+import { isRollback } from '../../../proto/model/stacks/deployment.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { graphOf, reachedBy, type View } from '../../store/index.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { localCopiesOf } from '../data/local-copies.ts';
+import { rollbackWithData } from '../data/replaced.ts';
+import { dataOfRevision, hasCheckpoint } from '../data/revision-data.ts';
+import { lastWorkingOf } from '../stored/stored-stack.ts';
 
 const imageIn = ({ services }: Revision, name: string): Image | undefined =>
   services.find((spec) => spec.name === name)?.task.container;
@@ -137,11 +144,6 @@ export function isWrittenByRollback(view: View, { spec, specVersion }: Service):
   return view
     .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
     .some((one) => isRollback(one) && specVersion > one.startVersion && specVersion <= one.version);
-}
-
-export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {
-  const working = lastWorking(history.map(({ summary }) => summary));
-  return history.find(({ summary }) => summary === working);
 }
 
 /** Whether a failure is to roll the stack back. That would discard the writes to data that the deploy has replaced. */

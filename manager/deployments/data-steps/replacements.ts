@@ -10,8 +10,8 @@ import { operationIdOf } from '../../volumes/kept/index.ts';
 import { DeploymentUpdate } from '../apply.ts';
 import { errorOf } from '../plan.ts';
 import type { StackWriter } from '../writer.ts';
-import { earlierWaysBackOf } from './checkpoints.ts';
-import { predatesRestore } from './replaced.ts';
+import { earlierWaysBackOf } from '../data/checkpoints.ts';
+import { predatesRestore } from '../data/replaced.ts';
 
 /** How long a deployment without STEP_PREPARE_DATA waits for its turn. Its services are down meanwhile. */
 const stoppedWaitMs = 60_000;

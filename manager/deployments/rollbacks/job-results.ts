@@ -1,10 +1,10 @@
 /** Decides whether data that is restored already has the result of a job. */
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isWithin } from '../../proto/model/images/content.ts';
-import { disposableSources, holdersOfResult, replacesTasks } from '../orchestrator/index.ts';
-import { graphOf, type StackGraph, type View } from '../store/index.ts';
-import { mounts } from '../volumes/inventory/spec-mounts.ts';
-import { dataOfRevision, type RollbackTarget } from './data/revision-data.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin } from '../../../proto/model/images/content.ts';
+import { disposableSources, holdersOfResult, replacesTasks } from '../../orchestrator/index.ts';
+import { graphOf, type StackGraph, type View } from '../../store/index.ts';
+import { mounts } from '../../volumes/inventory/spec-mounts.ts';
+import { dataOfRevision, type RollbackTarget } from '../data/revision-data.ts';
 
 /** The jobs of a revision that had completed on the data that a rollback restores. A job that fills a disposable volume must run again. */
 export function completedOnCheckpoint(view: View, target: RollbackTarget, added: StackGraph['dependencies']): string[] {
