@@ -1,4 +1,7 @@
-export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
+export { applyDecision } from './apply.ts';
+export { changesFor, DeploymentDraft, expectationOf } from './draft.ts';
+export { beginRollback } from './failure.ts';
+export { supersede } from './supersede.ts';
 export { planClones } from './clones/clone-plan.ts';
 export { startCloner } from './clones/cloner.ts';
 export { describeUncovered } from './data/checkpoint-plan.ts';

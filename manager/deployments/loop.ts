@@ -5,7 +5,8 @@ import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
 import type { RequestHistory } from '../routes/index.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
-import { DeploymentUpdate } from './apply.ts';
+import { applyDecision } from './apply.ts';
+import { DeploymentDraft } from './draft.ts';
 import { deadlineOf, decide, errorOf, type Decision } from './plan.ts';
 import { RevisionVerifier } from './waits/revision-verifier.ts';
 import type { StackWriter } from './writer.ts';
@@ -131,7 +132,7 @@ class Deployer {
       // committed.
       if (tx.get('DEPLOYMENT', deployment.id)?.version !== deployment.version) return;
       const decision = decideNow();
-      if (decision.type !== 'wait') new DeploymentUpdate(tx, writer, deployment).apply(decision);
+      if (decision.type !== 'wait') applyDecision(new DeploymentDraft(tx, writer, deployment), decision);
     }, deployment.status.actor);
   }
 }

@@ -18,10 +18,12 @@ import { repeated } from '../../../proto/model/validate-name.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import {
   adaptedStack,
+  applyDecision,
   beginRemoval,
+  beginRollback,
   changesFor,
   deployChanges,
-  DeploymentUpdate,
+  DeploymentDraft,
   deploySteps,
   expectationOf,
   hasMovedData,
@@ -34,6 +36,7 @@ import {
   versionConflictOf,
   statusOf,
   suggestRollbackWithData,
+  supersede,
 } from '../../deployments/index.ts';
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
@@ -290,10 +293,11 @@ function startRemoval(
   const last = deploymentsOf(tx.view, stack).at(-1);
   // End the running deployment without recording a revision, because the history is deleted with the stack.
   if (last?.status.state === 'DEPLOYMENT_RUNNING')
-    new DeploymentUpdate(tx, writer, last).supersede(`stack ${stack} was removed by ${actor}`, true, 0);
+    supersede(new DeploymentDraft(tx, writer, last), `stack ${stack} was removed by ${actor}`, true, 0);
   const common = newDeployment(tx, 'KIND_REMOVAL', request, actor);
   const deployment = tx.create('DEPLOYMENT', { ...common, dependencies: [], steps });
-  for (const step of steps.slice(0, 1)) new DeploymentUpdate(tx, writer, deployment).apply({ type: 'perform', step });
+  for (const step of steps.slice(0, 1))
+    applyDecision(new DeploymentDraft(tx, writer, deployment), { type: 'perform', step });
 }
 
 function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest, actor: string): void {
@@ -319,13 +323,13 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   }
   if (copyConflict !== undefined) throw copyConflict;
   recordCrashLoops(tx, stack, servicesOfStack(tx.view, stack));
-  const update = new DeploymentUpdate(
+  const draft = new DeploymentDraft(
     tx,
     stackWriter(raft),
     tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
-  update.beginRollback(target, { withData });
-  const { status } = update.deployment;
+  beginRollback(draft, target, { withData });
+  const { status } = draft.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;
   // Release 0.4.0 refuses a rollback whose data has moved, so scripts expect exit code 1 here, not 7.
   if (withData && hasMovedData(tx.view, target))
@@ -361,7 +365,8 @@ function takeOver(
   const last = deploymentsOf(tx.view, stack).at(-1);
   if (last?.status.state === 'DEPLOYMENT_RUNNING') {
     const isRecorded = !needsOwnRevision(last) && listRevisions(tx.view, stack).revisions.at(-1)?.current === true;
-    const history = new DeploymentUpdate(tx, stackWriter(raft), last).supersede(
+    const history = supersede(
+      new DeploymentDraft(tx, stackWriter(raft), last),
       `superseded by ${by}`,
       isRecorded,
       keep,

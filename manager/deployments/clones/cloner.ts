@@ -23,7 +23,8 @@ import { explainBlocked, holdOn } from '../../volumes/hold.ts';
 import { localSource, reportsAll } from '../../volumes/inventory/node-inventory.ts';
 import { recordStale } from '../../volumes/kept/stale.ts';
 import { copyOn, currentCopies, emptyVolume, newCopy, Volumes, withCopy } from '../../volumes/volumes.ts';
-import { DeploymentUpdate } from '../apply.ts';
+import { applyDecision } from '../apply.ts';
+import { DeploymentDraft } from '../draft.ts';
 import { cloneRequestOf, planClones, type Clone, type ClonePlan } from './clone-plan.ts';
 import { explainJobHold, unfinishedJobWarnings } from '../waits/job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
@@ -130,13 +131,18 @@ class CloneJob {
     await this.#write(deployment, (tx) => {
       for (const { original } of clones) tx.touch('VOLUME', original);
       if (intentOf(tx.view, deployment).key !== intent.key) return;
-      const update = new DeploymentUpdate(tx, writer, deployment);
+      const draft = new DeploymentDraft(tx, writer, deployment);
       if (error !== undefined)
-        return update.apply({ type: 'report', results: [], warnings: [], error: errorOf(error.code, error.message) });
+        return applyDecision(draft, {
+          type: 'report',
+          results: [],
+          warnings: [],
+          error: errorOf(error.code, error.message),
+        });
       record(tx, clones);
       this.#forget(tx, notesOf(tx.view, deployment, clones));
       const results = [...clones.map(describe), ...this.#recordSource(tx, deployment)];
-      update.apply({ type: 'report', results, warnings, error });
+      applyDecision(draft, { type: 'report', results, warnings, error });
     });
   }
 
@@ -221,7 +227,7 @@ class CloneJob {
         copies.map(({ hostname }) => `removed directory ${id} on ${hostname}`),
       );
       const error = failure && errorOf(failure.code, failure.message);
-      new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results, warnings: [], error });
+      applyDecision(new DeploymentDraft(tx, writer, deployment), { type: 'report', results, warnings: [], error });
     });
   }
 

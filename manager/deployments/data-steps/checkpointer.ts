@@ -24,7 +24,8 @@ import { explainBlocked } from '../../volumes/hold.ts';
 import { localSource } from '../../volumes/inventory/node-inventory.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { describeCopy, listsCheckpoint } from '../../volumes/kept/index.ts';
-import { DeploymentUpdate } from '../apply.ts';
+import { applyDecision } from '../apply.ts';
+import { DeploymentDraft } from '../draft.ts';
 import { awaitedJob } from '../waits/job-wait.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { errorOf } from '../plan.ts';
@@ -263,6 +264,6 @@ async function keep(options: CheckpointerOptions, deployment: Deployment, signal
     const results = describeGaps(reported.filter(({ isTooCostly }) => isTooCostly));
     const warnings = describeGaps(reported.filter(({ isTooCostly }) => !isTooCostly));
     const error = failure && errorOf(failure.code, failure.message);
-    new DeploymentUpdate(tx, writer, current).apply({ type: 'report', results, warnings, error });
+    applyDecision(new DeploymentDraft(tx, writer, current), { type: 'report', results, warnings, error });
   }, status.actor);
 }

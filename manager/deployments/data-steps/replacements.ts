@@ -7,11 +7,13 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import type { Replacement, Replacements } from '../../volumes/index.ts';
 import { operationIdOf } from '../../volumes/kept/index.ts';
-import { DeploymentUpdate } from '../apply.ts';
+import { applyDecision } from '../apply.ts';
+import { DeploymentDraft } from '../draft.ts';
 import { errorOf } from '../plan.ts';
 import type { StackWriter } from '../writer.ts';
 import { earlierWaysBackOf } from '../data/checkpoints.ts';
 import { predatesRestore } from '../data/replaced.ts';
+import { endPreparation, replaceData } from './complete.ts';
 
 /** How long a deployment without STEP_PREPARE_DATA waits for its turn. Its services are down meanwhile. */
 const stoppedWaitMs = 60_000;
@@ -35,41 +37,41 @@ function requestOf(view: View, deployment: Deployment): Replacement | undefined 
 export function replacementsOf(writer: StackWriter): Replacements {
   const list = (view: View): Replacement[] =>
     view.lookup('DEPLOYMENT', 'running').flatMap((deployment) => requestOf(view, deployment) ?? []);
-  const find = (tx: Transaction, id: string): (Replacement & { readonly update: DeploymentUpdate }) | undefined => {
+  const find = (tx: Transaction, id: string): (Replacement & { readonly draft: DeploymentDraft }) | undefined => {
     const request = list(tx.view).find((one) => one.id === id);
     const deployment = request && tx.get('DEPLOYMENT', request.deploymentId);
-    return request && deployment && { ...request, update: new DeploymentUpdate(tx, writer, deployment) };
+    return request && deployment && { ...request, draft: new DeploymentDraft(tx, writer, deployment) };
   };
   return {
     list,
     explainWait(tx, id, reason) {
-      const { update } = { ...find(tx, id) };
-      if (update === undefined) return;
-      const { stack, progress } = update.deployment.status;
+      const { draft } = { ...find(tx, id) };
+      if (draft === undefined) return;
+      const { stack, progress } = draft.deployment.status;
       const line = { name: stack, summary: `${stack}: waiting for its turn`, detail: '', warning: reason };
-      if (!isEqual(progress, [line])) update.apply({ type: 'explainWait', line });
+      if (!isEqual(progress, [line])) applyDecision(draft, { type: 'explainWait', line });
     },
     proceed(tx, id) {
       const request = find(tx, id);
-      if (request?.stage === 'preparing') request.update.endPreparation();
+      if (request?.stage === 'preparing') endPreparation(request.draft);
     },
     fail(tx, id, reason) {
       const request = find(tx, id);
       if (request === undefined) return;
-      const { update, change } = request;
-      const verb = isRollback(update.deployment) ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
+      const { draft, change } = request;
+      const verb = isRollback(draft.deployment) ? 'restore' : change.upgrades.length > 0 ? 'upgrade' : 'copy';
       const error = errorOf('failedPrecondition', `cannot ${verb} ${change.subject}: ${reason}; no data was replaced`);
-      update.apply({ type: 'fail', error, progress: [] });
+      applyDecision(draft, { type: 'fail', error, progress: [] });
     },
     complete(tx, id, items) {
       const request = find(tx, id);
       if (request?.stage !== 'stopped') throw new AppError('failedPrecondition', 'its deployment has ended');
-      const started = request.update.deployment.pausedIds
+      const started = request.draft.deployment.pausedIds
         .flatMap((serviceId) => tasksToStop(tx.view.tasksOfService(serviceId), (nodeId) => tx.view.get('NODE', nodeId)))
         .find((task) => isWanted(task) && occupiesNode(task));
       if (started !== undefined)
         throw new AppError('failedPrecondition', `service ${started.serviceName} was started meanwhile`);
-      request.update.replaceData(items);
+      replaceData(request.draft, items);
     },
   };
 }

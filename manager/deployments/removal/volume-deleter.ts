@@ -10,7 +10,8 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { startJobs, stepDeadline, stepLimitsMs, untilStored, withDeadline } from '../../store/jobs.ts';
 import { existingEntryOf, forgetCopy, listCopies, requireNoHold } from '../../volumes/index.ts';
-import { DeploymentUpdate } from '../apply.ts';
+import { applyDecision } from '../apply.ts';
+import { DeploymentDraft } from '../draft.ts';
 import type { DeployerOptions } from '../loop.ts';
 import { errorOf } from '../plan.ts';
 import { describeKept, keyOf, reasonToKeep } from './removal.ts';
@@ -84,7 +85,7 @@ async function deleteVolumes(
   const left = warnings.length === 0 ? steps : steps.filter(({ action }) => action !== 'STEP_REMOVE');
   await store.update((tx) => {
     if (tx.get('DEPLOYMENT', id)?.version === deployment.version)
-      new DeploymentUpdate(tx, writer, { ...deployment, steps: left }).apply({
+      applyDecision(new DeploymentDraft(tx, writer, { ...deployment, steps: left }), {
         type: 'report',
         results,
         warnings,
