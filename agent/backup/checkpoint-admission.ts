@@ -1,6 +1,13 @@
 /** Decides which copies of a checkpoint a node makes. It changes nothing, so a deploy's plan gets the same answer as the deploy. */
 import { dirname } from 'node:path';
-import { lackOfSpace, noUsage, sumOfUsage, type DiskUsage, type Space } from '../../proto/base/free-space.ts';
+import {
+  lackOfSpace,
+  noUsage,
+  sumOfUsage,
+  withFreed,
+  type DiskUsage,
+  type Space,
+} from '../../proto/base/free-space.ts';
 import {
   cheapCheckpoint,
   requireCheckpointAdvice,
@@ -128,11 +135,11 @@ export async function evictForAdmitted(parts: CaptureParts): Promise<void> {
   const root = storeOf(parts);
   const space = volumes.driver.spaceOf(root);
   if (space === undefined) return;
-  // Ignore a lack of space, which other writers have caused since the admission.
-  await volumes.room
-    .guard(root, floorOf(space, disk?.minFree))
-    .secure(noUsage)
-    .catch(() => undefined);
+  const fits = ([freed = noUsage]: readonly DiskUsage[]): boolean => {
+    const now = volumes.driver.spaceOf(root) ?? space;
+    return lackOfSpace(withFreed(now, freed), noUsage, floorOf(space, disk?.minFree)) === undefined;
+  };
+  await volumes.room.make({ paths: [root], fits, sparesGuarded: true });
 }
 
 async function costsOf(

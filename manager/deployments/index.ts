@@ -12,6 +12,7 @@ export {
   earlierFailureWarnings,
   lossOf as checkpointLossOf,
   summaryOf as checkpointSummaryOf,
+  withWhatIsLeft,
 } from './data/revision-data.ts';
 export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data-steps/replacements.ts';

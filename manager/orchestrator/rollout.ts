@@ -135,10 +135,10 @@ export function assessRollout(
     return isFailingCheck(task) && (!wasHealthy || failsUpdate(task)) ? task.status.atMs : undefined;
   };
   const timing = { policy, nowMs, plan, upSince };
-  // Once the time for retries is over, a crash stays excused only if a new task has come up in its slot.
+  // Once the time for retries is over, a crash stays excused only while a later task of its slot has been started.
   const isExcused = (task: Task, { runners }: Slot): boolean =>
     isRetried(task, service, retriesUntilMs) &&
-    (runners.some((one) => isGood(one) && !isDirty(one)) || !plan.isDue(retriesUntilMs, nowMs));
+    (runners.some((one) => one.desiredState === 'RUNNING' && !isDirty(one)) || !plan.isDue(retriesUntilMs, nowMs));
   const attempts = slots.map((slot) => attemptOf(slot, update, { failsUpdate, isExcused }, isDirty));
   const unplaced = new Set(slots.filter((slot) => lacksRoom(slot, update, findNode)));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);

@@ -68,32 +68,27 @@ test('a guarded checkpoint stays until the disk is at its minimum', { skip }, as
   assert.deepEqual([volumes.checkpoints.list(), monitor.describe()], [['b-0'], {}]);
 });
 
-for (const [freesEnough, left] of [
-  [true, ['a-0', 'b-0']],
-  [false, ['b-0']],
+for (const [name, minShare, freesEnough, left] of [
+  ['stays', 0.4, true, ['a-0', 'b-0']],
+  ['stays, although the disk was below its minimum', 0.48, true, ['a-0', 'b-0']],
+  ['follows', 0.4, false, ['b-0']],
 ] as const)
-  test(`unused images go before a checkpoint, which ${freesEnough ? 'stays' : 'follows'}`, { skip }, async (t) => {
+  test(`unused images go before a checkpoint, which ${name}`, { skip }, async (t) => {
     const { volumes, options, fill } = await shortDisk(t);
-    const [clock, { bavail, bsize }] = [new VirtualClock(), statfsSync(options.stateDirectory)];
+    const { bavail, bsize } = statfsSync(options.stateDirectory);
     mkdirSync(join(options.stateDirectory, 'images'), { recursive: true });
-    const layer = fill('images/layer', 0.4);
+    const layer = fill('images/layer', 0.55);
     volumes.checkpoints.unguard(['a-0', 'b-0']);
-    const collected = Promise.withResolvers<void>();
+    const atCollections: number[] = [];
     const collect = async (): Promise<void> => {
-      assert.equal(volumes.checkpoints.list().length, 2);
+      atCollections.push(volumes.checkpoints.list().length);
       if (freesEnough) rmSync(layer);
-      collected.resolve();
     };
-    const disk = { ...options.disk, minFree: String(Math.floor(0.4 * bavail * bsize)) };
-    const monitor = monitorOf({ ...options, disk, clock, collector: { collect } });
-    t.after(() => monitor.stop());
+    const disk = { ...options.disk, minFree: String(Math.floor(minShare * bavail * bsize)) };
+    const monitor = monitorOf({ ...options, disk, collector: { collect } });
     await monitor.start();
-    await clock.advance(16_000);
-    await monitor.start();
-    await collected.promise;
-    await clock.advance(0);
-    await monitor.start();
-    assert.deepEqual(volumes.checkpoints.list(), left);
+    await monitor.stop();
+    assert.deepEqual([atCollections, volumes.checkpoints.list()], [[2], left]);
   });
 
 test('a full pool is reported while it lasts, and does not keep tasks off the node', async (t) => {

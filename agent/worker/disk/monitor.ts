@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { noUsage, withFreed, type DiskUsage } from '../../../proto/base/free-space.ts';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/data/clone-steps.ts';
+import { settlesWithin } from '../../host/index.ts';
 import type { DeletedVolumes, Pool, Room, StorageDriver, Volume } from '../../volume/index.ts';
 import type { BindStats } from '../../../proto/model/legacy/bind-disks.ts';
 import type { BoundPath } from '../storage/node-storage.ts';
@@ -167,11 +168,11 @@ export class DiskMonitor {
   }
 
   /**
-   * Evicts checkpoints while the volumes' file system is short of space, before the node reports pressure. Above the minimum, unused images
-   * and the build cache go first, and guarded checkpoints stay.
+   * Evicts checkpoints while the volumes' file system is short of space, before the node reports pressure. Unused images and the build
+   * cache go first, but a disk at its minimum waits only briefly for that. Above the minimum, guarded checkpoints stay.
    */
   async #evictCheckpoints(): Promise<void> {
-    const { stateDirectory, volumes, disk } = this.#options;
+    const { stateDirectory, volumes, disk, clock } = this.#options;
     if ((await this.#shortage('volumes', margins.collection)) === undefined) {
       this.#shortageStep = undefined;
       return;
@@ -185,8 +186,13 @@ export class DiskMonitor {
       };
       await volumes?.room.make({ paths: [path], fits, isOpenEnded: true, sparesGuarded: margin > margins.pressure });
     };
-    if (this.#shortageStep === 'collected' || !(await this.#isLow())) await evict(margins.collection);
+    if (await this.#awaitsCollection()) await settlesWithin(clock, this.#collections.run(), checkPeriodMs);
+    if (!(await this.#awaitsCollection())) await evict(margins.collection);
     await evict(margins.pressure);
+  }
+
+  async #awaitsCollection(): Promise<boolean> {
+    return this.#shortageStep === 'awaits-collection' && (await this.#isLow());
   }
 
   #scheduleMeasurement(isShort: boolean): void {
@@ -232,6 +238,7 @@ export class DiskMonitor {
   async #isCollectionDue(): Promise<boolean> {
     // Use the absolute difference, so that a clock that was set back does not postpone the collection.
     const elapsedMs = Math.abs(this.#options.clock.now() - this.#collectedMs);
+    if (await this.#awaitsCollection()) return true;
     return elapsedMs >= collectPeriodMs.normal || (elapsedMs >= collectPeriodMs.low && (await this.#isLow()));
   }
 

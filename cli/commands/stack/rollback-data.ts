@@ -39,7 +39,8 @@ export async function confirmCheckpoint(
     await requireSupported(context, 'SubmitDeploymentRequest', { onlySources });
     note(io, `Rolling stack ${stack} back to revision ${revision}, with only this part of its data:`);
     for (const source of onlySources) note(io, `  ${source}`);
-    note(io, 'This discards its writes since the checkpoint. The other data stays as it is, and may not match it.');
+    note(io, 'This discards its writes since the checkpoint, also those of other stacks that mount it.');
+    note(io, 'The other data stays as it is, and may not match it.');
   } else if (checkpoint === undefined) {
     // Let the leader refuse a revision without a checkpoint, because it knows why there is none.
     return { revision };

@@ -8,7 +8,7 @@ import { isWithin } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Node } from '../../../proto/model/index.ts';
 import { isNeededByUndo } from '../../backups/restore/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
-import { dataOfRevision } from '../../deployments/index.ts';
+import { dataOfRevision, withWhatIsLeft } from '../../deployments/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { holdOn } from '../../volumes/hold.ts';
 import { needsAnonymous } from '../../volumes/inventory/anonymous.ts';
@@ -244,7 +244,7 @@ function waysBack(view: View, { copy: { source }, node, kept, mounters }: Candid
     const record = checkpoints.findLast((one) => copiesOfCheckpoint(view, id, one).some(isInside));
     if (record === undefined) return [];
     const target = view.lookup('REVISION', 'stack', id).findLast((revision) => {
-      const data = dataOfRevision(view, revision);
+      const data = dataOfRevision(view, withWhatIsLeft(view, revision));
       return 'saved' in data && data.saved.some(({ copy }) => isInside(copy));
     });
     return target === undefined

@@ -6,7 +6,7 @@ import type { DeletedCheckpoints } from '../../../proto/gen/tallship/v1/DeletedC
 import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { hasCopies, updateCheckpoints, withoutCopies } from '../../deployments/data/checkpoints.ts';
-import { dataOfRevision, type Saved } from '../../deployments/data/revision-data.ts';
+import { dataOfRevision, withWhatIsLeft, type Saved } from '../../deployments/data/revision-data.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy } from '../../volumes/kept/index.ts';
 
@@ -42,7 +42,7 @@ export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsReq
 
 function savedFor(view: View, stack: string, number: number): readonly Saved[] {
   const revision = view.get('REVISION', `${stack}/${number}`);
-  const data = revision && dataOfRevision(view, revision);
+  const data = revision && dataOfRevision(view, withWhatIsLeft(view, revision));
   return data !== undefined && 'saved' in data ? data.saved : [];
 }
 

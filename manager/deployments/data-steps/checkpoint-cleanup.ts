@@ -25,25 +25,28 @@ interface Expiry {
 
 /** The copies that the stacks list, and when they expire. */
 interface Listing {
-  /** The stamp of the kept copies from which it was made. */
-  readonly records: object;
+  /** The stamps of the other kinds from which it was made. */
+  readonly stamps: readonly object[];
   readonly names: ReadonlySet<string>;
+  readonly guarded: ReadonlySet<string>;
   readonly expiries: readonly Expiry[];
 }
 
-/** The listing of the last view. It is reused until a stack or the record of a copy changes. */
+/** The listing of the last view. It is reused until one of the kinds that it reads changes. */
 const listingsByStamp = new WeakMap<object, Listing>();
 
 function listingOf(view: View): Listing {
-  const [known, records] = [listingsByStamp.get(view.stamp('STACK')), view.stamp('KEPT_COPY')];
-  if (known?.records === records) return known;
+  const known = listingsByStamp.get(view.stamp('STACK'));
+  const stamps = [view.stamp('KEPT_COPY'), view.stamp('DEPLOYMENT'), view.stamp('REVISION')];
+  if (known?.stamps.every((stamp, at) => stamp === stamps[at])) return known;
   const all = view
     .lookup('STACK', 'checkpoints')
     .flatMap(({ id: stack, checkpoints }) =>
       checkpoints.map((record) => ({ stack, id: record.id, copies: copiesOfCheckpoint(view, stack, record) })),
     );
   return {
-    records,
+    stamps,
+    guarded: new Set(view.lookup('STACK', 'checkpoints').flatMap(({ id }) => guardedCopiesOf(view, id))),
     names: new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location))),
     expiries: all.flatMap(({ stack, id, copies }) => {
       const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));
@@ -57,7 +60,6 @@ export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly stri
   const listing = listingOf(view);
   listingsByStamp.set(view.stamp('STACK'), listing);
   const isTaking = (name: string): boolean => takingIds.some((id) => name.startsWith(id));
-  const guarded = new Set(view.lookup('STACK', 'checkpoints').flatMap(({ id }) => guardedCopiesOf(view, id)));
   const expiries = listing.expiries.map((one): [string, Job] => [
     `expire ${one.id} ${one.atMs}`,
     (signal) => expire(ports, one, signal),
@@ -71,7 +73,7 @@ export function cleanupJobsOf(view: View, ports: Ports, takingIds: readonly stri
     if (node.status.state !== 'READY') return [];
     const unlisted = checkpoints.filter((name) => !listing.names.has(name) && !isTaking(name));
     if (unlisted.length > 0) return [jobOf('discard', unlisted)];
-    const unguarded = checkpoints.filter((name) => !guarded.has(name) && !isTaking(name));
+    const unguarded = checkpoints.filter((name) => !listing.guarded.has(name) && !isTaking(name));
     const hasGuards = Math.min(versionOf(node), clusterVersion(view)) >= 7;
     return hasGuards && !isEqual(unguarded, unguardedCheckpoints) ? [jobOf('unguard', unguarded)] : [];
   });

@@ -6,6 +6,7 @@ import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
+import { isAutomaticRollback } from '../../../proto/model/stacks/deployment.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
@@ -132,10 +133,12 @@ function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack))
   return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target) => checkpointsFor(all, target));
 }
 
-/** The copies that a stack needs while its last release is running or has failed: that release's own, and those of the ways back. */
+/** The copies that a stack needs until its last release has succeeded: that release's own, and those of the ways back. */
 export function guardedCopiesOf(view: View, stack: string): string[] {
   const release = lastRelease(view, stack);
-  if (release?.status.state !== 'DEPLOYMENT_RUNNING' && release?.status.state !== 'DEPLOYMENT_FAILED') return [];
+  if (release === undefined) return [];
+  // A deploy that has rolled itself back has failed, and has left the data as it is.
+  if (release.status.state === 'DEPLOYMENT_SUCCEEDED' && !isAutomaticRollback(release)) return [];
   const own = checkpointsOf(view, stack).filter(
     ({ operationId }) => operationId === operationOfDeployment(view, release).id,
   );

@@ -18,7 +18,7 @@ import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '
 import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { dataOfRevision, hasCheckpoint, needsCopy, type RollbackTarget } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy, withWhatIsLeft, type RollbackTarget } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
@@ -99,16 +99,16 @@ export function versionConflictOf(view: View, target: RollbackTarget, withData: 
   if (withData && unsaved === undefined) return undefined;
   const { revision } = target.summary;
   // After a rollback and its undo, the old version's data belongs to a later revision.
-  const wayBack = [...view.lookup('REVISION', 'stack', target.stack), target].findLast((one) =>
-    upgraded.every((spec) => hasDataFor(view, one, spec)),
-  );
+  const wayBack = [...view.lookup('REVISION', 'stack', target.stack), { ...target, onlySources: [] }]
+    .map((one) => withWhatIsLeft(view, one))
+    .findLast((one) => upgraded.every((spec) => hasDataFor(view, one, spec)));
   const data = dataOfRevision(view, target);
   const cause = 'obstacle' in data ? ` (${data.obstacle})` : '';
   const flags = upgraded.map((spec) => upgradeFlagFor(view.byName('SERVICE', spec.name)?.spec ?? spec, spec));
   const advice =
     wayBack === undefined
       ? `its old data is not available${cause}; to load the present data into that version, deploy its image with ${[...new Set(flags)].join(' ')}`
-      : `to return with its data and set the later writes aside, run \`${rollbackWithData(target.stack, wayBack.summary.revision)}\``;
+      : `to return with its data and set the later writes aside, run \`${rollbackWithData(target.stack, wayBack.summary.revision, wayBack.onlySources)}\``;
   const reason = `revision ${revision} runs a version of ${unsaved?.name ?? names[0]} that cannot read the present data`;
   return new AppError('failedPrecondition', `${reason}; ${advice}`);
 }
@@ -197,7 +197,8 @@ function describeKept(
 
 /** Marks the data that a rollback has put back in use. Only the data that it has copied is still as the revision left it. */
 function markUsed(tx: Transaction, target: RollbackTarget, restored: readonly RestoreItem[]): void {
-  const data = dataOfRevision(tx.view, target);
+  // A copy may have been lost since the rollback was planned.
+  const data = dataOfRevision(tx.view, withWhatIsLeft(tx.view, target));
   // An empty original is never copied, but must stay usable together with those that are.
   const isCopy = restored.some(({ origin }) => origin === 'ORIGIN_KEPT_COPY');
   const used = ('saved' in data ? data.saved : []).filter(

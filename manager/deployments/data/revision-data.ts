@@ -37,6 +37,8 @@ interface Entry {
   readonly copy: Kept | undefined;
   /** Why there is no copy. */
   readonly obstacle: string;
+  /** Whether a copy was made, and has since expired, been deleted or been used up. */
+  readonly isGone: boolean;
   /** Whether the data had only a deploy's files then, and has only such files now, so that a rollback needs no copy. */
   readonly isNeedless: boolean;
 }
@@ -91,7 +93,7 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
     if (one === undefined || (one.isNeedless && one.copy === undefined)) return [];
     // A copy of data that a later image has changed shows that the checkpoint belongs to a later revision.
     if (wasTouched(view, target, one))
-      return { ...one, obstacle: noneKept, isOfLaterRevision: one.obstacle === '', isLost: false };
+      return { ...one, obstacle: noneKept, isOfLaterRevision: one.obstacle === '', isLost: false, isGone: false };
     const loss = one.copy && explainLoss(view, one.copy);
     return { ...one, obstacle: one.obstacle || (loss ?? ''), isOfLaterRevision: false, isLost: loss !== undefined };
   });
@@ -109,11 +111,12 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
     };
   }
   const rest = [...new Set(all.flatMap(({ data, obstacle }) => (obstacle === '' ? data.source : [])))];
-  const lost = all.find(({ isLost }) => isLost);
+  const lost = all.find(({ isLost, isGone }) => isLost || isGone);
   if (lost !== undefined && onlySources.length === 0)
     return { obstacle: `it lacks ${describeCopy(lost)}: ${lost.obstacle}`, isLost: true, rest };
   const unknown = onlySources.find((source) => !rest.includes(source));
-  if (unknown !== undefined) return { obstacle: `it has no copy of ${unknown}`, rest };
+  if (unknown !== undefined)
+    return { obstacle: `--only names ${unknown}, but there are only copies of ${rest.join(', ')}` };
   const chosen = all.map((one) =>
     one.obstacle === '' && onlySources.length > 0 && !onlySources.includes(one.data.source)
       ? { ...one, obstacle: notNamed }
@@ -143,9 +146,10 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
     const isFilled = isRefilled(view, target, data);
     const isNeedless = isFilled && item.wasUnchanged === true;
+    const isGone = item.copyId !== undefined && obstacle !== '' && record.isForeign !== true && !isFilled;
     const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
     const loss = copy && isFilled ? explainLoss(view, copy) : undefined;
-    return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isNeedless }];
+    return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isGone, isNeedless }];
   });
 }
 
@@ -156,6 +160,12 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
 export function needsCopy({ summary }: Revision, { form, location, operation }: Kept): boolean {
   if (form === 'KEPT_CHECKPOINT' || isVerified(summary)) return false;
   return form === 'KEPT_SET_ASIDE' ? parseEmptyKept(location) === undefined : operation.cause === 'CAUSE_ROLLBACK';
+}
+
+/** The rollback that restores as much of a revision's data as is left. */
+export function withWhatIsLeft(view: View, revision: Revision): RollbackTarget {
+  const data = dataOfRevision(view, revision);
+  return 'obstacle' in data && data.rest !== undefined ? { ...revision, onlySources: data.rest } : revision;
 }
 
 /** Why a checkpoint that was kept for a revision cannot be restored. */

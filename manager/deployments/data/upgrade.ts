@@ -32,6 +32,7 @@ import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { hasDataFor, rollbackWithData } from './replaced.ts';
 import { restoredWriterOf } from './restored-files.ts';
+import { withWhatIsLeft } from './revision-data.ts';
 import {
   describeOccupied,
   hasDataAnywhere,
@@ -213,11 +214,14 @@ export function refuseDowngrade(view: View, stack: string, outdated: Outdated): 
   );
   if (!isLeft || !copies.some(({ data }) => mounts(view, next, data))) return;
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
-  const saved = view.lookup('REVISION', 'stack', stack).findLast((one) => hasDataFor(view, one, next));
+  const saved = view
+    .lookup('REVISION', 'stack', stack)
+    .map((one) => withWhatIsLeft(view, one))
+    .findLast((one) => hasDataFor(view, one, next));
   const wayBack =
     saved === undefined
       ? ''
-      : `; to return to that version's own data, without the later writes, run \`${rollbackWithData(stack, saved.summary.revision)}\``;
+      : `; to return to that version's own data, without the later writes, run \`${rollbackWithData(stack, saved.summary.revision, saved.onlySources)}\``;
   if (from === undefined || to === undefined)
     throw new AppError(
       'failedPrecondition',

@@ -10,7 +10,7 @@ import { enqueue, messagesOf, move, queue, queueOf } from './anonymous-queue.ts'
 import { app, CheckpointCluster } from './checkpoint-cluster.ts';
 import { suggestion } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
-import { follow } from './follow-advice.ts';
+import { follow, suggestions } from './follow-advice.ts';
 import { RestoreCluster } from './restore-cluster.ts';
 
 interface Left {
@@ -225,7 +225,8 @@ describe('an anonymous volume that its slot has left', { concurrency: 4 }, () =>
       shop.write('shop_data', 'damage');
       await (fault === 'drain' ? cluster.setAvailability(2, 'DRAIN') : cluster.power(2, 'off'));
       await shop.sim.clock.advance(120_000);
-      assert.match(await shop.run('stack rollback --with-data'), /anonymous volume .* stays as it is now/);
+      const ofRest = suggestions(await shop.run('stack rollback --with-data', { code: 1 })).at(-1) ?? '';
+      assert.match(await shop.run(ofRest), /anonymous volume .* stays as it is now/);
       assert.equal(shop.read('shop_data'), before);
     });
 

@@ -35,6 +35,15 @@ describe('the checkpoint of a deploy', { concurrency: 4 }, () => {
     assert.deepEqual(await guardedRevisions(shop), []);
   });
 
+  it('stays guarded after the deploy has rolled itself back without the data', async (t) => {
+    const services = (image: string): object => ({
+      db: { image, volumes: ['data:/data'], command: image === 'db:2' ? 'fail' : 'run' },
+    });
+    const shop = await start(t, services('db:1'));
+    await shop.deploy(services('db:2'), '--rollback-on-failure', 6);
+    assert.deepEqual(await guardedRevisions(shop), [1]);
+  });
+
   it('is reported as lost by the deploy that fails after its eviction', async (t) => {
     const shop = await start(t, app('app:1'));
     const usual = shop.sim.fate;

@@ -43,6 +43,34 @@ describe('a rollback with data', { concurrency: 4 }, () => {
       );
     });
 
+  it('changes nothing if a user has deleted the later checkpoint that had some of the data', async (t) => {
+    const services = (db: number, web: number): object => ({
+      db: { image: `tolerant:${db}`, volumes: ['data:/data'] },
+      web: { image: `tolerant:${web}`, volumes: ['files:/files'] },
+    });
+    const shop = await start(t, services(1, 1));
+    shop.write('shop_files', 'a');
+    await shop.deploy(services(1, 2));
+    await shop.deploy(services(2, 2));
+    await shop.run('stack checkpoint rm --yes shop 2');
+    const said = await shop.run('stack rollback --with-data shop 1', { code: 1 });
+    assert.match(said, /it lacks volume shop_data: a user has deleted it.*shop 1 --only shop_files`/);
+  });
+
+  it('returns from an upgrade of a database although the checkpoint of other data is lost', async (t) => {
+    const services = (major: number): object => ({
+      db: { image: `postgres:${major}`, volumes: ['data:/var/lib/postgresql/data'] },
+      web: { image: `tolerant:${major}`, volumes: ['files:/files'] },
+    });
+    const shop = await start(t, services(15));
+    shop.write('shop_files', 'a');
+    await shop.deploy(services(16), '--upgrade-data');
+    await loseCopy(shop, 'shop_files');
+    const said = await shop.run('stack rollback --with-data shop 1', { code: 1 });
+    await shop.run(/`tsctl (.* --only shop_data)`/.exec(said)?.[1] ?? assert.fail(said));
+    assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['postgres:15', 'tolerant:15']]);
+  });
+
   it('restores only what --only names, and its undo returns only that', async (t) => {
     const shop = await afterSecondRelease(t);
     const asked = await shop.run('stack rollback --with-data --only shop_files', { code: 130, typed: 'n\n' });
@@ -73,7 +101,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     for (const source of ['shop_data', 'typo'])
       assert.match(
         await shop.run(`stack rollback --with-data shop 1 --only shop_files --only ${source}`, { code: 1 }),
-        new RegExp(`it has no copy of ${source}.*--only shop_files`),
+        new RegExp(`--only names ${source}, but there are only copies of .*shop_files`),
       );
     assert.match(await shop.run('stack rollback --only shop_files', { code: 2 }), /--only needs --with-data/);
     await shop.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 6 }));

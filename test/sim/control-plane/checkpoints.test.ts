@@ -219,7 +219,7 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     assert.match(said, /back to revision 3/);
     assert.equal(shop.read('shop_data'), '3 a');
     await shop.sim.clock.advance(60_000);
-    await shop.run(advised(said, 'with its data'));
+    await shop.run(advised(said, 'to undo this'));
     assert.deepEqual([shop.read('shop_data'), shop.images()], ['2 a', ['app:2']]);
     assert.doesNotMatch(await shop.run('stack history'), /unverified/);
   });
@@ -469,12 +469,12 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     assert.match(await shop.deploy(onNetwork('app:2')), /! no checkpoint of directory \/srv\/nfs/);
   });
 
-  it('is not shown once its node has deleted it', async (t) => {
+  it('is shown as unavailable once its node has deleted it', async (t) => {
     const shop = await start(t, app('app:1'));
     await shop.deploy(app('app:2'));
     shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(shop.copies()[0] ?? ''));
     await shop.sim.clock.advance(3000);
-    assert.doesNotMatch(await shop.run('stack history'), /CHECKPOINT/);
+    assert.match(await shop.run('stack history'), /^1 .* unavailable: node1 has deleted it$/m);
     assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /node1 has deleted it/);
   });
 

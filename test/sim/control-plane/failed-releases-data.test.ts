@@ -73,17 +73,16 @@ test('an undo is offered only while its data exists', async (t) => {
   assert.doesNotMatch(await refusal(), /undo/);
 });
 
-test('the history marks a checkpoint that has lost a part', async (t) => {
-  const both = (tag: number): object => ({
+test('the history marks a checkpoint that never had some of the data', async (t) => {
+  const both = (tag: number, mode = 'auto'): object => ({
     ...app(`app:${tag}`),
-    other: { image: `app:${tag}`, volumes: ['files:/files'] },
+    other: { image: `app:${tag}`, volumes: ['files:/files'], deploy: { labels: { 'tallship.checkpoint': mode } } },
   });
   const shop = await start(t, both(1));
   await shop.deploy(both(2));
   assert.doesNotMatch(await shop.run('stack history shop'), /partial/);
-  shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(shop.copies()[0] ?? ''));
-  await shop.sim.clock.advance(6000);
-  assert.match(await shop.run('stack history shop'), /^1 .* ago \(partial\)$/m);
+  await shop.deploy(both(3, 'never'));
+  assert.match(await shop.run('stack history shop'), /^2 .* ago \(partial\)$/m);
 });
 
 test('a job runs again on data that is from before it, and has no checkpoint', async (t) => {

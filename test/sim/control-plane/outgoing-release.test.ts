@@ -13,7 +13,8 @@ for (const [kind, before, after] of [
     const shop = await start(t, { ...app('app:1'), ...before, mail: { image: 'mail' } });
     await shop.deploy({ ...app('app:2'), web: after, mail: { image: 'mail', deploy: { labels: { team: 'a' } } } });
     const said = await shop.run('stack rollback --with-data shop 1');
-    assert.match(said, /^shop_web: stopped$[^]*^shop: replacing the data$/m);
+    // The data is replaced only after the service that mounts it has stopped.
+    assert.match(said, /^shop_web: stopped$[^]*^shop_app: stopped$/m);
     assert.doesNotMatch(said, /shop_mail: stop/);
     assert.deepEqual(
       [shop.read('shop_data'), shop.images()],

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import type { Task } from '../../../proto/model/index.ts';
 import { app, start, type CheckpointCluster } from './checkpoint-cluster.ts';
 
 /** A web service without data, in front of a database that each release migrates. */
@@ -43,6 +44,22 @@ describe('a rollback of a stack', { concurrency: 4 }, () => {
       const revisions = JSON.parse(await shop.run('stack history -o json'));
       assert.partialDeepStrictEqual(revisions.at(-1), { action: 'rollback', status: 'healthy' });
     });
+
+  it('waits for a replacement that is still starting when the time for retries is over', async (t) => {
+    const shop = await afterSecondRelease(t);
+    const [{ sim }, crashed] = [shop, crash(shop, 1)];
+    const [usual, readyAtMs] = [sim.fate, sim.clock.now() + 100_000];
+    const isSlow = ({ id, spec }: Task): boolean =>
+      spec.container.image === 'web:1' && crashed.size > 0 && !crashed.has(id);
+    sim.fate = (task) => (isSlow(task) ? 'STARTING' : usual(task));
+    sim.clock.after(100_000, () => {
+      const { containers } = shop.host;
+      for (const { id } of containers.list().filter(({ health }) => health?.status === 'starting'))
+        containers.change(id, 'health_status', { health: { status: 'healthy', failingStreak: 0, log: [] } });
+    });
+    await shop.run('stack rollback --with-data --force shop 1');
+    assert.ok(sim.clock.now() >= readyAtMs);
+  });
 
   it('fails once the time for retries is over, and advises no return to the release that it has left', async (t) => {
     const shop = await afterSecondRelease(t);
