@@ -98,7 +98,7 @@ test(
   needs('dnf', 'rpmbuild', 'createrepo_c'),
   async (t) => {
     const names =
-      'ca-certificates catatonit conmon conntrack-tools containers-common crun e2fsprogs haproxy iproute iptables-nft nftables rsync wireguard-tools xz';
+      'ca-certificates catatonit conmon conntrack-tools containers-common crun e2fsprogs haproxy iproute iptables-nft libatomic nftables rsync wireguard-tools xz';
     const host = await openHost(t);
     await host.shell(String.raw`rm /usr/bin/apt-get; mkdir -p /etc/yum.repos.d /etc/dnf/vars; echo 9 >/etc/dnf/vars/releasever
     { printf 'Name: all\nVersion: 1\nRelease: 1\nSummary: empty\nLicense: none\nBuildArch: noarch\n%%description\n'
