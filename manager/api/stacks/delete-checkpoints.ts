@@ -5,7 +5,7 @@ import type { DeleteCheckpointsRequest } from '../../../proto/gen/tallship/v1/De
 import type { DeletedCheckpoints } from '../../../proto/gen/tallship/v1/DeletedCheckpoints.ts';
 import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { hasCopies, updateCheckpoints, withoutCopies } from '../../deployments/data/checkpoints.ts';
+import { copyEndings, hasCopies, updateCheckpoints, withoutCopies } from '../../deployments/data/checkpoints.ts';
 import { dataOfRevision, withWhatIsLeft, type Saved } from '../../deployments/data/revision-data.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy } from '../../volumes/kept/index.ts';
@@ -26,7 +26,7 @@ export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsReq
     throw new AppError('conflict', `a rollback is restoring the checkpoint; see ${command('operation', 'ls')}`);
   const remove = (own: Transaction): void =>
     updateCheckpoints(own, stack, (all) =>
-      all.map((one) => (records.has(one) ? withoutCopies(one, 'a user has deleted it') : one)),
+      all.map((one) => (records.has(one) ? withoutCopies(one, copyEndings.deleted) : one)),
     );
   if (!dryRun) remove(tx);
   const after = previewTransaction(view, remove);

@@ -8,7 +8,7 @@ import { isEqual } from '../../../proto/model/index.ts';
 import { clusterVersion, type AgreedDate, type Store, type View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
 import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
-import { guardedCopiesOf, updateCheckpoints, withoutCopies } from '../data/checkpoints.ts';
+import { copyEndings, guardedCopiesOf, updateCheckpoints, withoutCopies } from '../data/checkpoints.ts';
 
 interface Ports {
   readonly store: Store;
@@ -86,7 +86,7 @@ async function expire({ store, clock, date }: Ports, { stack, id, atMs }: Expiry
   if (date.now() < atMs) return sleep(clock, reportPeriodMs, signal);
   await store.update((tx) =>
     updateCheckpoints(tx, stack, (records) =>
-      records.map((one) => (one.id === id ? withoutCopies(one, 'it has expired') : one)),
+      records.map((one) => (one.id === id ? withoutCopies(one, copyEndings.expired) : one)),
     ),
   );
 }

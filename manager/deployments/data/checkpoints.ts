@@ -37,6 +37,14 @@ export function hasCopies({ items }: Checkpoint): boolean {
   return items.some(({ name }) => name !== '');
 }
 
+/** The obstacles of items that once had a copy. Releases have stored these texts. */
+export const copyEndings = {
+  expired: 'it has expired',
+  deleted: 'a user has deleted it',
+  pushedOut: 'newer checkpoints replaced it',
+  used: 'a rollback has used it',
+};
+
 /** The record without its expiring copies, which their nodes are then asked to delete. */
 export function withoutCopies(record: Checkpoint, obstacle: string): Checkpoint {
   return { ...record, items: record.items.map((item) => (item.name === '' ? item : { ...item, name: '', obstacle })) };
@@ -185,7 +193,7 @@ function withinLimits(view: View, stack: string, all: readonly Checkpoint[]): Ch
   const kept = [...newest, ...waysBackOf(view, stack, all)];
   return all
     .filter((one, at) => kept.includes(one) || at >= all.length - recordsMax)
-    .map((one) => (kept.includes(one) ? one : withoutCopies(one, 'newer checkpoints replaced it')));
+    .map((one) => (kept.includes(one) ? one : withoutCopies(one, copyEndings.pushedOut)));
 }
 
 /**

@@ -15,7 +15,7 @@ import { completedJobsOf } from '../../orchestrator/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '../../volumes/kept/index.ts';
-import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
+import { addCheckpoint, copyEndings, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
 import { dataOfRevision, hasCheckpoint, needsCopy, withWhatIsLeft, type RollbackTarget } from './revision-data.ts';
@@ -215,7 +215,7 @@ function markUsed(tx: Transaction, target: RollbackTarget, restored: readonly Re
     records.map((record) => ({
       ...record,
       items: record.items.map((item) =>
-        isUsed(record, item) ? { ...item, kept: '', obstacle: 'a rollback has used it' } : item,
+        isUsed(record, item) ? { ...item, kept: '', obstacle: copyEndings.used } : item,
       ),
     })),
   );

@@ -27,6 +27,7 @@ import {
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
 import { currentCopies } from '../../volumes/volumes.ts';
 import { hasOtherImage, stopOrder, usersOf } from './affected.ts';
+import { copyEndings } from './checkpoints.ts';
 import { hostnameOf, localCopiesOf } from './local-copies.ts';
 
 /** What a checkpoint says about a volume or directory on a node. */
@@ -146,7 +147,7 @@ function entriesOf(view: View, target: Revision, record: Checkpoint): Entry[] {
     if (!isMountedIn(view, target, data) || (copy === undefined && obstacle === '')) return [];
     const isFilled = isRefilled(view, target, data);
     const isNeedless = isFilled && item.wasUnchanged === true;
-    const isGone = item.copyId !== undefined && obstacle !== '' && record.isForeign !== true && !isFilled;
+    const isGone = Object.values(copyEndings).includes(obstacle) && !isFilled;
     const nodeId = copy ? holderOf(view, copy) : presentNodeIdOf(view, item);
     const loss = copy && isFilled ? explainLoss(view, copy) : undefined;
     return [{ record, data, nodeId, copy: loss ? undefined : copy, obstacle: loss ?? obstacle, isGone, isNeedless }];
