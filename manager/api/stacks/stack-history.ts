@@ -120,12 +120,12 @@ export function recordCrashLoops(tx: Transaction, stack: string, replaced: reado
  * Returns an `unverified` outcome for a healthy revision if one of `services` has been in a crash loop for most of the revision's life. A
  * revision that worked for a long time stays healthy, because the cause is then likely elsewhere and a rollback must not skip it.
  */
-function disproof(
-  view: View,
-  { summary, createdAtMs, updatedAtMs }: Revision,
-  services: readonly Service[],
-): Outcome | undefined {
+function disproof(view: View, record: Revision, services: readonly Service[]): Outcome | undefined {
+  const { stack, summary, createdAtMs, updatedAtMs } = record;
   if (summary.status !== 'healthy') return undefined;
+  // Crashes after a return to the revision say nothing about it, because the releases in between may have changed its data.
+  if (revisionsOf(view, stack).some((one) => one.summary.revision > summary.revision && !matches(one, record)))
+    return undefined;
   // Count only tasks that were created after the revision was judged healthy, because an earlier task keeps its crash count for a while
   // after it recovers.
   const neverSettled = (task: Task): boolean =>

@@ -70,6 +70,15 @@ describe('a rollback of a stack', { concurrency: 4 }, () => {
     assert.doesNotMatch(advice, /rollback (--with-data )?shop 2|service rollback/);
   });
 
+  it('keeps its target healthy if that crashes on migrated data, so that the data can follow', async (t) => {
+    const shop = await start(t, app('app:1'));
+    await shop.deploy(app('app:2-bad'), '', 1);
+    await shop.run('stack rollback', { code: 7 });
+    assert.match(await shop.run('stack history'), /^1 .* healthy/m);
+    await shop.run('stack rollback --with-data');
+    assert.deepEqual([shop.read('shop_data'), shop.images()], ['1 a', ['app:1']]);
+  });
+
   it('stops no further replica while the first ones keep crashing', async (t) => {
     const web = (image: string): object => ({ web: { image, ...replicas('stop-first') } });
     const shop = await start(t, web('web:1'));
