@@ -13,7 +13,7 @@ async function guardedRevisions(shop: CheckpointCluster): Promise<unknown[]> {
   return copies
     .filter(({ form, location }) => form === 'KEPT_CHECKPOINT' && !unguarded.includes(location))
     .map(({ revision }) => revision)
-    .toSorted();
+    .toSorted((a = 0, b = 0) => a - b);
 }
 
 describe('the checkpoint of a deploy', { concurrency: 4 }, () => {
