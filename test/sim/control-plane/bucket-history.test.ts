@@ -70,13 +70,13 @@ test('a cluster whose upgrade is not finished reports the protection without sto
   assert.equal(store.view().get('BACKUP_CONFIG', backupConfigId)?.protection, undefined);
 });
 
-test('a node that reports the previous format version opens the bucket without being asked to test it', async (t) => {
+test('a node on trial tests the bucket, although it reports the previous format version', async (t) => {
   const backups = await BackupCluster.start(t);
   await backups.data.sim.store.update((tx) => {
     for (const { id, description } of tx.view.list('NODE'))
       tx.patch('NODE', id, { description: { ...description, capabilities: ['format-5', 'upgrade-trial'] } });
   });
-  assert.match(await configure(backups, safe), /^cannot tell/);
+  assert.match(await configure(backups, safe), /^protected/);
 });
 
 /** A cluster with one backup, whose nodes have the present format version unless they are named in `oldNodes`. */

@@ -95,7 +95,7 @@ describe('leftovers', { concurrency: 4 }, () => {
     });
   }
 
-  it('says that no rollback leads to a copy once the copy that belongs with it is removed', async (t) => {
+  it('still names the way back to a copy once the copy that belongs with it is removed, which --only takes', async (t) => {
     const shop = await CheckpointCluster.start(t);
     const cluster = new DataCluster(shop.sim);
     for (const image of ['app:1', 'app:2']) await shop.deploy(app(image, 'data:/data', 'files:/files'));
@@ -105,8 +105,11 @@ describe('leftovers', { concurrency: 4 }, () => {
     await follow(cluster, `volume rm --leftover --yes ${name}`);
     assert.match(
       (await rowsOf(cluster, 'volume ls --leftover')).join('\n'),
-      /^shop_files\S+ .* it has data of revision 2 of stack shop, to which no rollback leads at present; it may have the only copy/,
+      /^shop_files\S+ .* it is the way back to revision 2 of stack shop/,
     );
+    assert.match(await shop.run('stack rollback --with-data shop 2', { code: 1 }), /shop 2 --only shop_files`/);
+    await shop.run('stack rollback --with-data shop 2 --only shop_files');
+    assert.equal(shop.read('shop_files'), '2');
   });
 
   it('removes all parts of a way back with one command', async (t) => {
