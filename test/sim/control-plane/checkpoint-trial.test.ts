@@ -22,5 +22,11 @@ describe('a node on trial, which reports the format version of its previous rele
           assert.doesNotMatch(await shop.deploy(release(image), '', 1), /too old/);
         await shop.run('stack rollback --with-data --force shop 1');
         assert.equal(shop.read('shop_data'), '1 a');
+        // No leader can tell this node that the release has succeeded, so it keeps guarding its checkpoints.
+        await shop.sim.clock.advance(10_000);
+        const unguarded: string[][] = [];
+        shop.host.inAgent(({ volumes }) => void unguarded.push(volumes.checkpoints.unguarded()));
+        assert.notDeepEqual(shop.copies(), []);
+        assert.deepEqual(unguarded, [[]]);
       });
 });
