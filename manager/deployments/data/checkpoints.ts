@@ -37,12 +37,11 @@ export function hasCopies({ items }: Checkpoint): boolean {
   return items.some(({ name }) => name !== '');
 }
 
-/** The obstacles of items that once had a copy. Releases have stored these texts. */
+/** The obstacles of items whose copy has been deleted. Releases have stored these texts. */
 export const copyEndings = {
   expired: 'it has expired',
   deleted: 'a user has deleted it',
   pushedOut: 'newer checkpoints replaced it',
-  used: 'a rollback has used it',
 };
 
 /** The record without its expiring copies, which their nodes are then asked to delete. */

@@ -15,13 +15,15 @@ import { completedJobsOf } from '../../orchestrator/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy, operationIdOf } from '../../volumes/kept/index.ts';
-import { addCheckpoint, copyEndings, updateCheckpoints, type NewItem } from './checkpoints.ts';
+import { addCheckpoint, updateCheckpoints, type NewItem } from './checkpoints.ts';
 import { hostnameOf } from './local-copies.ts';
 import { restoredWriterOf } from './restored-files.ts';
 import { dataOfRevision, hasCheckpoint, needsCopy, withWhatIsLeft, type RollbackTarget } from './revision-data.ts';
 
 /** The obstacle of data that came from a backup of another major version, and was upgraded before any revision ran on it. */
 const foreignFiles = 'its files were those of another version';
+/** The obstacle of data that is in use again, and so is not lost. */
+const usedByRollback = 'a rollback has used it';
 const namesMax = 4;
 
 /** What the deployment's current step replaces, if it is STEP_REPLACE_DATA. */
@@ -215,7 +217,7 @@ function markUsed(tx: Transaction, target: RollbackTarget, restored: readonly Re
     records.map((record) => ({
       ...record,
       items: record.items.map((item) =>
-        isUsed(record, item) ? { ...item, kept: '', obstacle: copyEndings.used } : item,
+        isUsed(record, item) ? { ...item, kept: '', obstacle: usedByRollback } : item,
       ),
     })),
   );

@@ -38,7 +38,7 @@ interface Entry {
   readonly copy: Kept | undefined;
   /** Why there is no copy. */
   readonly obstacle: string;
-  /** Whether a copy was made, and has since expired, been deleted or been used up. */
+  /** Whether a copy was made, and has since expired, been pushed out or been deleted. */
   readonly isGone: boolean;
   /** Whether the data had only a deploy's files then, and has only such files now, so that a rollback needs no copy. */
   readonly isNeedless: boolean;

@@ -51,8 +51,7 @@ for (const [ending, state, interruption] of [
     const said = await shop.deploy(release('db:good', '/srv/files'), '--copy-data');
     await shop.run(/to undo this and set the later writes aside, run: tsctl (.*)/.exec(said)?.[1] ?? assert.fail(said));
     assert.equal(shop.read('shop_data'), 'good');
-    // The undo has used up the copy of the files, so the database must be named.
-    await shop.run('stack rollback --with-data shop 5 --only shop_data');
+    await shop.run('stack rollback --with-data shop 5');
     assert.equal(shop.read('shop_data'), 'good bad');
   });
 
