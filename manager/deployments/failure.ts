@@ -9,11 +9,10 @@ import { needsOwnRevision, versionConflictOf } from './data/replaced.ts';
 import { earlierFailureWarnings, lossOf, type RollbackTarget } from './data/revision-data.ts';
 import { copyConflictOf, mountWarningsOf } from './data/rollback-checks.ts';
 import { unreadableDatabases } from './data/upgrade.ts';
-import { performLifecycle } from './services/lifecycle.ts';
+import type { DeploymentDraft } from './draft.ts';
 import { errorOf } from './plan.ts';
-import { completeStep, isRunningCheck, rollbackSteps } from './steps.ts';
-import { lastWorkingOf } from './stored/stored-stack.ts';
-import { recovering, rollingBack, withWayBack } from './transitions.ts';
+import { record } from './record.ts';
+import { rollbackSteps } from './rollbacks/rollback-steps.ts';
 import {
   hasUndoneItself,
   needsCheckpoint,
@@ -21,8 +20,11 @@ import {
   wantsStackRollback,
   warningsOfPlainRollback,
 } from './rollbacks/way-back.ts';
-import type { DeploymentDraft } from './draft.ts';
-import { record } from './record.ts';
+import { performLifecycle } from './services/lifecycle.ts';
+import { completeStep } from './steps.ts';
+import { lastWorkingOf } from './stored/stored-stack.ts';
+import { recovering, rollingBack, withWayBack } from './transitions.ts';
+import { isRunningCheck } from './waits/wait-steps.ts';
 
 /** Fails a deploy without a rollback for a fault that is older than the deploy, such as an unchanged dependency that is down. */
 export function halt(draft: DeploymentDraft, error: DeploymentError): void {

@@ -26,7 +26,8 @@ export { describeVerifiedLate, isVerifiedLate, lateRevisionOf } from './waits/la
 export { lifecycleSteps } from './services/lifecycle.ts';
 export { startDeployer } from './loop.ts';
 export { assess, isOpen, statusOf } from './waits/progress.ts';
-export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
+export { deployChanges, deploySteps } from './services/deploy-steps.ts';
+export { changesOfStep } from './steps.ts';
 export { adaptedStack, lastRelease, namesIn } from './stored/stored-stack.ts';
 export { ofKind } from './transitions.ts';
 export {

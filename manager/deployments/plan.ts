@@ -21,15 +21,15 @@ import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
-import { assessCrashes } from './waits/crashes.ts';
 import { predatesRestore } from './data/replaced.ts';
 import { assessFirstRequests, type Requests } from './routes/first-requests.ts';
+import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes/routes.ts';
+import { awaitsOldTasks } from './services/release.ts';
+import { assessCrashes } from './waits/crashes.ts';
 import { awaitedJob } from './waits/job-wait.ts';
 import { assess, isOpen, routeWaitName, type Assessment } from './waits/progress.ts';
-import { awaitsOldTasks } from './services/release.ts';
-import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes/routes.ts';
-import { isRunningCheck } from './steps.ts';
 import { withFault } from './waits/wait-fault.ts';
+import { isRunningCheck } from './waits/wait-steps.ts';
 
 /** The minimum time that a step gets after a leader change, because agents need this long to report to the new leader. */
 const leaderGraceMs = 30_000;

@@ -1,15 +1,16 @@
 /** Records the revision that a deployment has written, and what its visitors have shown of it. */
 import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
-import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isAutomaticRollback, isRollback } from '../../proto/model/stacks/deployment.ts';
 import { acceptRelease } from '../orchestrator/index.ts';
 import { clusterVersion } from '../store/index.ts';
 import { needsOwnRevision } from './data/replaced.ts';
-import { changesOfStep, isRunningCheck } from './steps.ts';
-import { lastWorkingOf } from './stored/stored-stack.ts';
 import type { DeploymentDraft } from './draft.ts';
+import { changesOfStep } from './steps.ts';
+import { lastWorkingOf } from './stored/stored-stack.ts';
+import { isRunningCheck } from './waits/wait-steps.ts';
 
 export const routesUnproven = { kind: 'routes-unproven', params: {} } as const;
 
@@ -74,4 +75,8 @@ export function setRejected(draft: DeploymentDraft, ids: readonly string[], isRe
     if (wasRejected !== isRejected)
       draft.tx.patch('SERVICE', service.id, { update: { ...update, ...(isRejected && { isRejected }) } });
   }
+}
+
+export function recordStep(status: 'healthy' | 'unverified'): DeploymentStepInput {
+  return { action: 'STEP_RECORD', status };
 }

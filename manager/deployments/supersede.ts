@@ -3,11 +3,11 @@ import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import { isRollback } from '../../proto/model/stacks/deployment.ts';
 import { sinceVersion5 } from '../store/index.ts';
 import { needsOwnRevision } from './data/replaced.ts';
-import { errorOf } from './plan.ts';
-import { assess } from './waits/progress.ts';
-import { isRunningCheck } from './steps.ts';
 import type { DeploymentDraft } from './draft.ts';
+import { errorOf } from './plan.ts';
 import { record } from './record.ts';
+import { assess } from './waits/progress.ts';
+import { isRunningCheck } from './waits/wait-steps.ts';
 
 /**
  * Ends this deployment in favor of a later one. If the specs that it has written so far are recorded as a revision, returns the new

@@ -1,15 +1,27 @@
 /** Decides which data of another stack a deploy clones, on which node, and under which name. */
 import { hash } from 'node:crypto';
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
+import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isWithin } from '../../../proto/model/images/content.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
-import { describeSource, isBindSource, isGlobal, mountsOf, normalizeSource } from '../../../proto/model/index.ts';
-import type { Copy, DataMount, Deployment, Node, Service } from '../../../proto/model/index.ts';
-import { nameInPreview } from '../../../proto/model/stacks/preview-names.ts';
 import { dataLocationOf } from '../../../proto/model/data/project-data.ts';
 import { backupLabel, withoutSettings, type Labels } from '../../../proto/model/data/replication-options.ts';
+import { isWithin } from '../../../proto/model/images/content.ts';
+import {
+  describeSource,
+  isBindSource,
+  isGlobal,
+  mountsOf,
+  normalizeSource,
+  type Copy,
+  type DataMount,
+  type Deployment,
+  type Node,
+  type Service,
+} from '../../../proto/model/index.ts';
+import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
+import { nameInPreview } from '../../../proto/model/stacks/preview-names.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -307,4 +319,13 @@ class Planner {
   #unreadable({ source, anonymous }: Original, reason: string): AppError {
     return new AppError('failedPrecondition', `cannot clone ${describeSource(source, anonymous)}: ${reason}`);
   }
+}
+
+/**
+ * The step that clones data. A deploy that clones nothing also gets it if an earlier deploy left unfinished clones, so that they are
+ * discarded before services start on them.
+ */
+export function cloneSteps(view: View, stack: string, { dataFrom }: DesiredStack): DeploymentStepInput[] {
+  if (dataFrom) return [{ action: 'STEP_CLONE_DATA', dataFrom }];
+  return view.get('STACK', stack)?.unfinishedClones.length ? [{ action: 'STEP_CLONE_DATA' }] : [];
 }

@@ -9,17 +9,18 @@ import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { backupConfigId } from '../../../proto/model/backups/backups.ts';
 import { isWithin, managedPathOf } from '../../../proto/model/images/content.ts';
 import { isBindSource, type Service } from '../../../proto/model/index.ts';
-import { stackOfLabels } from '../../../proto/model/services/service-options.ts';
 import { describeRelease, releaseNetwork } from '../../../proto/model/network/shared-network.ts';
+import { stackOfLabels } from '../../../proto/model/services/service-options.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, projectsDirectories, type Transaction, type View } from '../../store/index.ts';
 import { announceServices, existingEntryOf, listCopies, stacksOfCopy, stacksOfVolume } from '../../volumes/index.ts';
-import { currentPreviewOf, markRemoving } from './preview-removal.ts';
+import { completeChange, completeStep } from '../steps.ts';
 import { updateStack } from '../stored/stack.ts';
-import { completeChange, completeStep, waitSteps } from '../steps.ts';
 import { storedStack } from '../stored/stored-stack.ts';
+import { waitSteps } from '../waits/wait-steps.ts';
 import type { StackWriter } from '../writer.ts';
+import { currentPreviewOf, markRemoving } from './preview-removal.ts';
 
 /**
  * The services that a stack removal covers, including those from an earlier removal that are still stopping, and the jobs of `stack run`.

@@ -1,17 +1,19 @@
+import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
-import { withoutAutoscaleLabel } from '../../../proto/model/services/autoscale.ts';
-import { withoutDomainLabels } from '../../../proto/model/routes/domain-labels.ts';
 import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../../proto/model/index.ts';
-import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
-import { portOfSpec, withDomainPort } from '../../../proto/model/routes/routes.ts';
-import type { View } from '../../store/index.ts';
-import { DataPreview } from '../../volumes/index.ts';
-import { keepScaleLabel } from '../../../proto/model/stacks/kept-scale.ts';
+import { divideAllocated } from '../../../proto/model/network/held-ports.ts';
 import { PortIndex } from '../../../proto/model/network/port-index.ts';
 import { fixedPorts, mergePorts, type PortRange } from '../../../proto/model/network/port-range.ts';
-import { divideAllocated } from '../../../proto/model/network/held-ports.ts';
+import { withoutDomainLabels } from '../../../proto/model/routes/domain-labels.ts';
+import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
+import { portOfSpec, withDomainPort } from '../../../proto/model/routes/routes.ts';
+import { withoutAutoscaleLabel } from '../../../proto/model/services/autoscale.ts';
 import { isKeptOffNodes, noNodeConstraint } from '../../../proto/model/services/constraint.ts';
+import { keepScaleLabel } from '../../../proto/model/stacks/kept-scale.ts';
+import type { View } from '../../store/index.ts';
+import { DataPreview } from '../../volumes/index.ts';
+import { waitSteps } from '../waits/wait-steps.ts';
 
 /** A spec that runs no task and holds no port or domain. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {
@@ -174,4 +176,11 @@ function addressesOf({ task }: ServiceSpec): string[] {
   return task.networks.flatMap(({ network, ipv4, ipv6 }) =>
     [ipv4, ipv6].filter(Boolean).map((ip) => `address ${network} ${ip}`),
   );
+}
+
+export function handoverSteps({ specs, conditions }: Handover): DeploymentStepInput[] {
+  return [
+    ...(specs.length === 0 ? [] : [{ action: 'STEP_RELEASE' as const, services: [...specs] }]),
+    ...waitSteps(conditions),
+  ];
 }

@@ -251,3 +251,8 @@ export function isPaused({ update }: Service): boolean {
 function idsOf(objects: readonly { readonly id: string }[]): string[] {
   return objects.map(({ id }) => id);
 }
+
+/** The step that starts services again which were stopped for STEP_REPLACE_DATA. */
+export function startSteps(services: readonly Service[]): DeploymentStepInput[] {
+  return services.length === 0 ? [] : [{ action: 'STEP_START', ids: services.map(({ id }) => id) }];
+}

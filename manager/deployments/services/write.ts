@@ -1,21 +1,20 @@
 /** Carries out the steps that write, stop and start services. */
 import type { DeploymentStep } from '../../../proto/gen/tallship/v1/DeploymentStep.ts';
-import { isEqual, type Service } from '../../../proto/model/index.ts';
+import { isEqual, isFinal, isJob, isWanted, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
+import { keepsScale } from '../../../proto/model/stacks/kept-scale.ts';
 import { decode } from '../../../proto/rpc/index.ts';
-import { declareReplicas, markCompleted } from '../../orchestrator/index.ts';
-import { retainSettings } from '../../orchestrator/index.ts';
-import { clusterVersion } from '../../store/index.ts';
+import { declareReplicas, markCompleted, retainSettings } from '../../orchestrator/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 import { retryPreparationFor } from '../../volumes/index.ts';
-import { markImporting } from './imports.ts';
-import { performLifecycle, resume } from './lifecycle.ts';
-import { isSafeToRetry } from '../waits/progress.ts';
-import { awaitsOldTasks } from './release.ts';
+import type { DeploymentDraft } from '../draft.ts';
 import { remainderAfterStep } from '../remainder.ts';
 import { heldRoutes } from '../routes/routes.ts';
-import { keepsScale } from '../../../proto/model/stacks/kept-scale.ts';
-import { changesOfStep, exitedTasks } from '../steps.ts';
-import type { DeploymentDraft } from '../draft.ts';
+import { changesOfStep } from '../steps.ts';
+import { isSafeToRetry } from '../waits/progress.ts';
+import { markImporting } from './imports.ts';
+import { performLifecycle, resume } from './lifecycle.ts';
+import { awaitsOldTasks } from './release.ts';
 
 export function performStopOrStart(draft: DeploymentDraft, step: DeploymentStep): void {
   const { pausedIds } = draft.deployment;
@@ -88,4 +87,14 @@ export function awaitRoutes(draft: DeploymentDraft, written: readonly Service[])
     if (!isEqual(names, service.awaitedRoutes?.names ?? []))
       draft.tx.patch('SERVICE', service.id, { awaitedRoutes: { names } });
   }
+}
+
+/**
+ * The tasks that have ended and that no restart policy or schedule replaces. Jobs are excluded, because they run once for each spec
+ * version.
+ */
+export function exitedTasks(view: View, service: Service): Task[] {
+  const { mode, task } = service.spec;
+  if (isJob(mode) || task.restart.condition === 'RESTART_ANY' || optionsOf(service).schedule !== undefined) return [];
+  return view.tasksOfService(service.id).filter((one) => isWanted(one) && isFinal(one.status.state));
 }

@@ -5,7 +5,7 @@ import { crashHold, hasCrashed, retriesUntilMsOf } from '../../../proto/model/se
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import type { View } from '../../store/index.ts';
 import { excuseOf, type Assessment } from './progress.ts';
-import { isRunningCheck } from '../steps.ts';
+import { isRunningCheck } from './wait-steps.ts';
 
 export interface Crash extends Assessment {
   /** See `CrashHold.untilMs`. */
