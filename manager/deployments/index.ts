@@ -7,13 +7,8 @@ export { startCloner } from './clones/cloner.ts';
 export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data-steps/checkpointer.ts';
 export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } from './data/checkpoints.ts';
-export {
-  dataOfRevision,
-  earlierFailureWarnings,
-  lossOf as checkpointLossOf,
-  summaryOf as checkpointSummaryOf,
-  withWhatIsLeft,
-} from './data/revision-data.ts';
+export { dataOfRevision, lossOf as checkpointLossOf, withWhatIsLeft } from './data/revision-data.ts';
+export { earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-summary.ts';
 export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data-steps/replacements.ts';
 export { copyConflictOf, hasMovedData } from './data/rollback-checks.ts';

@@ -6,7 +6,7 @@ import type { DeletedCheckpoints } from '../../../proto/gen/tallship/v1/DeletedC
 import { leftoverIdOf } from '../../../proto/model/data/set-aside.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { copyEndings, hasCopies, updateCheckpoints, withoutCopies } from '../../deployments/data/checkpoints.ts';
-import { dataOfRevision, withWhatIsLeft, type Saved } from '../../deployments/data/revision-data.ts';
+import { dataOfRevision, withWhatIsLeft, type RevisionData } from '../../deployments/data/revision-data.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { checkpointsOf, copiesOfCheckpoint, describeCopy } from '../../volumes/kept/index.ts';
 
@@ -30,7 +30,7 @@ export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsReq
     );
   if (!dryRun) remove(tx);
   const after = previewTransaction(view, remove);
-  const countOf = (state: View, revision: number): number => savedFor(state, stack, revision).length;
+  const countOf = (state: View, revision: number): number => dataFor(state, stack, revision)?.saved.length ?? 0;
   return {
     revisions: [...new Set([...records].map(({ revision }) => revision))],
     subjects: [...new Set(copies.map(({ of: data }) => describeCopy({ data })))],
@@ -40,15 +40,16 @@ export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsReq
   };
 }
 
-function savedFor(view: View, stack: string, number: number): readonly Saved[] {
+function dataFor(view: View, stack: string, number: number): RevisionData | undefined {
   const revision = view.get('REVISION', `${stack}/${number}`);
   const data = revision && dataOfRevision(view, withWhatIsLeft(view, revision));
-  return data !== undefined && 'saved' in data ? data.saved : [];
+  return data !== undefined && 'saved' in data ? data : undefined;
 }
 
 /** The records with a revision's copies. A revision after which the data stayed as it was has those of a later one. */
 function recordsFor(view: View, stack: string, revision: number): Checkpoint[] {
-  const [first] = savedFor(view, stack, revision);
+  const data = dataFor(view, stack, revision);
+  const first = data?.saved.find(({ record }) => record.revision === data.revision);
   const own = checkpointsOf(view, stack).filter(
     (one) => [revision, first?.record.revision].includes(one.revision) && hasCopies(one),
   );

@@ -1,5 +1,6 @@
 import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { Fault } from '../../../proto/gen/tallship/v1/Fault.ts';
+import type { Lineage } from '../../../proto/gen/tallship/v1/Lineage.ts';
 import type { RecordStackRevisionRequest } from '../../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -28,6 +29,7 @@ import {
 import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { crashPeriodMsMax, hasWorked } from '../../orchestrator/index.ts';
 import { awaitedJobsAmong, sinceVersion5, type Transaction, type View } from '../../store/index.ts';
+import { lineageAfter } from '../../volumes/legacy/lineage.ts';
 import { rejectionOf } from './rejected-revisions.ts';
 
 const revisionsMax = 10;
@@ -197,8 +199,10 @@ function recordSpecs(
   const live = liveSpecs(tx.view, stack, ownSpecs);
   if (live.services.length === 0) return records;
   const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
+  const awaitedJobs = awaitedJobsAmong(tx.view, stack, live.services);
+  const lineageAt = (number: number): Lineage => lineageAfter(tx.view, stack, number - 1, { ...live, awaitedJobs });
   if (last?.summary.status === 'unverified' && last.summary.revision === amends) {
-    tx.patch('REVISION', last.id, { ...live, summary: withOutcome(last, summary) });
+    tx.patch('REVISION', last.id, { ...live, lineage: lineageAt(amends), summary: withOutcome(last, summary) });
     return remaining();
   }
   if (last !== undefined && !isEarly && !hasNewData && matches(last, live)) {
@@ -219,8 +223,9 @@ function recordSpecs(
     summary,
     ...live,
     ...(inputs && { inputs }),
+    lineage: lineageAt(summary.revision),
     ...sinceVersion5(tx.view, {
-      awaitedJobs: awaitedJobsAmong(tx.view, stack, live.services),
+      awaitedJobs,
       ...(beforeFailures !== undefined && { beforeFailures }),
     }),
   });

@@ -4,7 +4,7 @@ import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { ancestorsOf, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
 import { cancelledError } from '../../../proto/model/data/operations.ts';
-import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { isFromRepository, isUnderway } from '../../../proto/model/backups/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { beginRecovery } from '../../orchestrator/index.ts';
@@ -129,9 +129,10 @@ export function makeCurrent(
       copyOn(volumes.get(source), previousNodeId) === undefined &&
       planned.some(({ data }) => data.source === source && data.slot === 0);
     if (isStray) return item;
+    const restored = (volume: Volume): Volume => withRestored(tx, volume, { ...item, previousNodeId }, node);
     for (const inner of volumes.startingWith(`${source}/`))
-      if (copyOn(inner, previousNodeId) !== undefined) volumes.set(withRestored(inner, previousNodeId, node, view));
-    volumes.set(withRecord(withRestored(volumes.get(source), previousNodeId, node, view), item));
+      if (copyOn(inner, previousNodeId) !== undefined) volumes.set(restored(inner));
+    volumes.set(withRecord(restored(volumes.get(source)), item));
     return { ...item, previousNodeId, previousHostname, previousSinceMs };
   });
   for (const volume of volumes.changes()) {
@@ -149,14 +150,14 @@ export function makeCurrent(
  * Returns the volume with the restored copy on `node`. The copy has no timestamp yet, so the next scheduling pass marks it as newer than
  * all others.
  */
-function withRestored(before: Volume, previousNodeId: string, node: Node, view: View): Volume {
+function withRestored({ view, nowMs }: Transaction, before: Volume, item: RestoreItem, node: Node): Volume {
   const { isUnverified: _, ...stored } = before;
   let volume = withoutLineage(stored);
-  const previous = copyOn(volume, previousNodeId);
+  const previous = copyOn(volume, item.previousNodeId);
   if (previous !== undefined && previous.nodeId !== node.id) volume = withReplacedCopy(volume, previous, node.id);
   const isGlobal = previous?.isGlobal === true;
   const copy: Copy = { ...newCopy(view, node, volume.id), state: 'COPY_PRESENT', isAdopted: true, isGlobal };
-  return withCopy(volume, copy);
+  return withCopy(volume, isFromRepository(item) ? { ...copy, restoredAtMs: Math.floor(nowMs) } : copy);
 }
 
 function withRecord(volume: Volume, { data: { slot }, nodeId, claims, anonymous, projectKey }: RestoreItem): Volume {

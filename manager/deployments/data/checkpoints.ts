@@ -11,6 +11,7 @@ import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
+import { firstRevisionOfItem, restoredAtMsOf } from '../../volumes/legacy/lineage.ts';
 import { updateStack } from '../stored/stack.ts';
 import { lastRelease } from '../stored/stored-stack.ts';
 import { hasOtherImage } from './affected.ts';
@@ -113,6 +114,8 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
       name,
       kept,
       obstacle,
+      firstRevision: firstRevisionOfItem(tx.view, stack, { revision }, { data }),
+      restoredAtMs: restoredAtMsOf(tx.view, data, nodeId),
       ...(copyId !== undefined && { copyId }),
       ...(wasUnchanged && { wasUnchanged }),
     };
@@ -140,16 +143,20 @@ function waysBackOf(view: View, stack: string, all = checkpointsOf(view, stack))
   return [healthy?.summary.revision, healthy?.beforeFailures].flatMap((target) => checkpointsFor(all, target));
 }
 
-/** The copies that a stack needs until its last release has succeeded: that release's own, and those of the ways back. */
+/**
+ * The copies that a stack needs until its last release has succeeded: that release's own, and those of the ways back. A rollback without
+ * data leaves a failed release's changes in place, so the copies from before that release stay guarded until a new image works.
+ */
 export function guardedCopiesOf(view: View, stack: string): string[] {
   const release = lastRelease(view, stack);
   if (release === undefined) return [];
-  // A deploy that has rolled itself back has failed, and has left the data as it is.
-  if (release.status.state === 'DEPLOYMENT_SUCCEEDED' && !isAutomaticRollback(release)) return [];
-  const own = checkpointsOf(view, stack).filter(
-    ({ operationId }) => operationId === operationOfDeployment(view, release).id,
-  );
-  return [...own, ...waysBackOf(view, stack)].flatMap(({ items }) => items.flatMap(({ name }) => name || []));
+  const all = checkpointsOf(view, stack);
+  const own = all.filter(({ operationId }) => operationId === operationOfDeployment(view, release).id);
+  const guarded =
+    release.status.state === 'DEPLOYMENT_SUCCEEDED' && !isAutomaticRollback(release)
+      ? checkpointsFor(all, view.lookup('REVISION', 'stack', stack).at(-1)?.beforeFailures)
+      : [...own, ...waysBackOf(view, stack)];
+  return guarded.flatMap(({ items }) => items.flatMap(({ name }) => name || []));
 }
 
 /** The copies in the ways back to revisions before the last. Those of the last revision are of data that no release has changed since. */

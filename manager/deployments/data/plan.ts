@@ -16,15 +16,16 @@ import { clusterVersion, graphOf, runsOnce, type StackGraph, type View } from '.
 import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
-import { epochOf, rollbackWithData, undoAdviceFor } from './replaced.ts';
 import { lastWorkingOf } from '../stored/stored-stack.ts';
 import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
 import { describeUncopied, missedCopies } from './missed-copies.ts';
+import { epochOf, rollbackWithData, undoAdviceFor } from './replaced.ts';
 import { requireRestart } from './restart.ts';
-import { dataOfRevision, hasCheckpoint, needsCopy, warningsOf, type RollbackTarget } from './revision-data.ts';
+import { dataOfRevision, hasCheckpoint, needsCopy, type RollbackTarget } from './revision-data.ts';
+import { warningsOf } from './revision-summary.ts';
 import { leftBy } from './unmounted.ts';
 import {
   conversionWarningOf,

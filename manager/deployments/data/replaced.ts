@@ -48,6 +48,25 @@ export function suggestRollbackWithData(stack: string, revision: number, onlySou
   return suggest('stack rollback --with-data', stack, String(revision), ...only);
 }
 
+/** The end of a sentence that advises a rollback with data. */
+export function rollbackAdviceFor({ stack, summary, onlySources = [] }: RollbackTarget): string {
+  const caveat =
+    onlySources.length === 0 ? '' : '; the other data has lost its copy, so it stays as it is and may not match';
+  return `run \`${rollbackWithData(stack, summary.revision, onlySources)}\`${caveat}`;
+}
+
+/** The latest of some revisions whose rollback restores all data of the `wanted` services. One that has lost no copy is preferred. */
+export function latestWithDataFor(
+  view: View,
+  revisions: readonly Revision[],
+  wanted: readonly ServiceSpec[],
+): RollbackTarget | undefined {
+  const usable = revisions
+    .map((one) => withWhatIsLeft(view, { ...one, onlySources: [] }))
+    .filter((one) => wanted.every((spec) => hasDataFor(view, one, spec)));
+  return usable.findLast(({ onlySources }) => onlySources?.length === 0) ?? usable.at(-1);
+}
+
 /** The databases that cannot run the image that they have in `target`, because their data belongs to another major version. */
 function upgradedSince(view: View, { stack, services, summary }: Revision): string[] {
   return services.flatMap(({ name, task }) => {
@@ -67,7 +86,7 @@ function upgradedSince(view: View, { stack, services, summary }: Revision): stri
 }
 
 /** Whether a revision runs the version of `wanted`, and a rollback to it would restore all data of that service. */
-export function hasDataFor(view: View, revision: RollbackTarget, wanted: ServiceSpec): boolean {
+function hasDataFor(view: View, revision: RollbackTarget, wanted: ServiceSpec): boolean {
   const spec = revision.services.find(({ name }) => name === wanted.name);
   if (spec === undefined || !isSameMajor(exactImageOf(spec), exactImageOf(wanted))) return false;
   const data = dataOfRevision(view, revision);
@@ -101,16 +120,14 @@ export function versionConflictOf(view: View, target: RollbackTarget, withData: 
   if (withData && unsaved === undefined) return undefined;
   const { revision } = target.summary;
   // After a rollback and its undo, the old version's data belongs to a later revision.
-  const wayBack = [...view.lookup('REVISION', 'stack', target.stack), { ...target, onlySources: [] }]
-    .map((one) => withWhatIsLeft(view, one))
-    .findLast((one) => upgraded.every((spec) => hasDataFor(view, one, spec)));
+  const wayBack = latestWithDataFor(view, [...view.lookup('REVISION', 'stack', target.stack), target], upgraded);
   const data = dataOfRevision(view, target);
   const cause = 'obstacle' in data ? ` (${data.obstacle})` : '';
   const flags = upgraded.map((spec) => upgradeFlagFor(view.byName('SERVICE', spec.name)?.spec ?? spec, spec));
   const advice =
     wayBack === undefined
       ? `its old data is not available${cause}; to load the present data into that version, deploy its image with ${[...new Set(flags)].join(' ')}`
-      : `to return with its data and set the later writes aside, run \`${rollbackWithData(target.stack, wayBack.summary.revision, wayBack.onlySources)}\``;
+      : `to return with its data and set the later writes aside, ${rollbackAdviceFor(wayBack)}`;
   const reason = `revision ${revision} runs a version of ${unsaved?.name ?? names[0]} that cannot read the present data`;
   return new AppError('failedPrecondition', `${reason}; ${advice}`);
 }

@@ -1,5 +1,4 @@
 /** Checks whether a revision's services would find their data after a rollback. */
-import { command } from '../../../proto/base/text/command-line.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -7,7 +6,8 @@ import { checkpointsOf, copyOfItem, describeCopy } from '../../volumes/kept/inde
 import { presentNodeIdOf } from '../../volumes/legacy/kept-checkpoints.ts';
 import { changedMounts, type ChangedMount } from './changed-mounts.ts';
 import { hasDataAnywhere } from './local-copies.ts';
-import { dataOfRevision, type RollbackTarget } from './revision-data.ts';
+import { rollbackAdviceFor } from './replaced.ts';
+import { dataOfRevision, withWhatIsLeft, type RollbackTarget } from './revision-data.ts';
 
 /** The error for a rollback that would mount the original of data that has been copied elsewhere since. */
 export function copyConflictOf(view: View, target: RollbackTarget, withData: boolean): AppError | undefined {
@@ -25,8 +25,9 @@ export function copyConflictOf(view: View, target: RollbackTarget, withData: boo
   const { service, copy, next } = change;
   const state = hasDataAnywhere(view, next.source) ? `lacks the later writes to ${describeCopy(copy)}` : 'is gone';
   const keep = `to keep the present data, deploy that version with the present mount`;
-  const giveUp = restoredSources(view, target).includes(next.source)
-    ? `; to return without those writes, run ${command('stack', 'rollback', '--with-data', stack, String(summary.revision))}`
+  const wayBack = withWhatIsLeft(view, { ...target, onlySources: [] });
+  const giveUp = restoredSources(view, wayBack).includes(next.source)
+    ? `; to return without those writes, ${rollbackAdviceFor(wayBack)}`
     : '';
   const data = dataOfRevision(view, target);
   const lack = withData && 'obstacle' in data ? `; the revision has no checkpoint: ${data.obstacle}` : '';

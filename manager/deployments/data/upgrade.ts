@@ -30,9 +30,8 @@ import { mountsAnonymous } from '../../volumes/inventory/anonymous.ts';
 import { entryOn } from '../../volumes/inventory/node-inventory.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
-import { hasDataFor, rollbackWithData } from './replaced.ts';
+import { latestWithDataFor, rollbackAdviceFor } from './replaced.ts';
 import { restoredWriterOf } from './restored-files.ts';
-import { withWhatIsLeft } from './revision-data.ts';
 import {
   describeOccupied,
   hasDataAnywhere,
@@ -214,14 +213,11 @@ export function refuseDowngrade(view: View, stack: string, outdated: Outdated): 
   );
   if (!isLeft || !copies.some(({ data }) => mounts(view, next, data))) return;
   const [from, to] = [old, next].map((spec) => majorVersionOf(imageOf(spec)));
-  const saved = view
-    .lookup('REVISION', 'stack', stack)
-    .map((one) => withWhatIsLeft(view, one))
-    .findLast((one) => hasDataFor(view, one, next));
+  const saved = latestWithDataFor(view, view.lookup('REVISION', 'stack', stack), [next]);
   const wayBack =
     saved === undefined
       ? ''
-      : `; to return to that version's own data, without the later writes, run \`${rollbackWithData(stack, saved.summary.revision, saved.onlySources)}\``;
+      : `; to return to that version's own data, without the later writes, ${rollbackAdviceFor(saved)}`;
   if (from === undefined || to === undefined)
     throw new AppError(
       'failedPrecondition',

@@ -61,6 +61,10 @@ export type RestoreStep =
 /** An agent's reply to a restore step. `runs` is absent if the repository does not exist. */
 export type RestoreReply = Partial<Omit<Fields<Response>, 'hasRepository'>>;
 
+export function isFromRepository({ origin }: Pick<RestoreItem, 'origin'>): boolean {
+  return origin === 'ORIGIN_FILES' || origin === 'ORIGIN_DUMP';
+}
+
 /** Whether the `clone` step stages the whole item, from data that its node has. */
 export function isCloned({ origin }: Pick<RestoreItem, 'origin'>): boolean {
   return origin === 'ORIGIN_CHECKPOINT' || origin === 'ORIGIN_COPY' || origin === 'ORIGIN_KEPT_COPY';
@@ -110,4 +114,9 @@ export function isBeingRestored(restores: readonly Restore[], source: string): b
 /** The name prefix of the temporary service that loads a dump, and of that service's volumes. */
 export function loaderPrefix(restoreId: string): string {
   return `restore-${restoreId}-`;
+}
+
+/** Whether a name is that of a temporary service of one of the restores, or of such a service's volume. */
+export function isOfLoader(restores: readonly Pick<Restore, 'id'>[], name: string): boolean {
+  return restores.some(({ id }) => name.startsWith(loaderPrefix(id)));
 }

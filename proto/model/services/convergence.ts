@@ -63,7 +63,7 @@ export interface Progress {
 export type Goal = 'started' | 'healthy' | 'completed';
 
 /** What a wait does not count as a failure yet. */
-interface Patience {
+interface Tolerance {
   /** Applies to a health check that has never passed. */
   readonly awaitsSlowStart?: boolean;
   /** Applies to failed tasks, as long as it holds for the latest one. */
@@ -88,7 +88,7 @@ export function judge(
   tasks: readonly Task[],
   before: Service,
   until: Goal = 'healthy',
-  { awaitsSlowStart = false, isExcused }: Patience = {},
+  { awaitsSlowStart = false, isExcused }: Tolerance = {},
 ): Progress {
   const { mode, replicas } = service.spec;
   // A scheduled or stopped service is done at once, because its schedule or `stack start` decides when it runs.
@@ -282,7 +282,7 @@ function latestOf(tasks: readonly Task[]): Task | undefined {
 function taskFailure(
   service: Service,
   failures: readonly Task[],
-  isExcused: Patience['isExcused'],
+  isExcused: Tolerance['isExcused'],
 ): string | undefined {
   const latest = latestOf(failures);
   if (latest === undefined || isExcused?.(latest) === true) return undefined;

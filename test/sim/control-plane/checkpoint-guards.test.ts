@@ -44,6 +44,18 @@ describe('the checkpoint of a deploy', { concurrency: 4 }, () => {
     assert.deepEqual(await guardedRevisions(shop), [1]);
   });
 
+  it('stays guarded after a rollback without the data, until a new image works', async (t) => {
+    const services = (image: string): object => ({
+      db: { image, volumes: ['data:/data'], command: image === 'db:2' ? 'fail' : 'run' },
+    });
+    const shop = await start(t, services('db:1'));
+    await shop.deploy(services('db:2'), '', 1);
+    await shop.run('stack rollback shop 1');
+    assert.deepEqual(await guardedRevisions(shop), [1]);
+    await shop.deploy(services('db:3'));
+    assert.deepEqual(await guardedRevisions(shop), []);
+  });
+
   it('is reported as lost by the deploy that fails after its eviction', async (t) => {
     const shop = await start(t, app('app:1'));
     const usual = shop.sim.fate;

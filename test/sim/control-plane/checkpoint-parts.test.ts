@@ -57,6 +57,23 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     assert.match(said, /it lacks volume shop_data: a user has deleted it.*shop 1 --only shop_files`/);
   });
 
+  it('restores the later checkpoint with --only if the earliest one is gone, and does not delete it in its place', async (t) => {
+    const services = (db: number, web: number): object => ({
+      db: { image: `tolerant:${db}`, volumes: ['data:/data'] },
+      web: { image: `tolerant:${web}`, volumes: ['files:/files'] },
+    });
+    const shop = await start(t, services(1, 1));
+    shop.write('shop_files', 'a');
+    await shop.deploy(services(1, 2));
+    await shop.deploy(services(2, 2));
+    shop.write('shop_data', 'b');
+    await shop.run('stack checkpoint rm --yes shop 1');
+    assert.match(await shop.run('stack checkpoint rm --yes shop 1', { code: 3 }), /has no checkpoint/);
+    const said = await shop.run('stack rollback --with-data shop 1', { code: 1 });
+    await shop.run(/only the rest.*`tsctl (.*)`/.exec(said)?.[1] ?? assert.fail(said));
+    assert.equal(shop.read('shop_data'), 'a');
+  });
+
   it('returns from an upgrade of a database although the checkpoint of other data is lost', async (t) => {
     const services = (major: number): object => ({
       db: { image: `postgres:${major}`, volumes: ['data:/var/lib/postgresql/data'] },
@@ -67,6 +84,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     await shop.deploy(services(16), '--upgrade-data');
     await loseCopy(shop, 'shop_files');
     const said = await shop.run('stack rollback --with-data shop 1', { code: 1 });
+    assert.match(said, /may not match/);
     await shop.run(/`tsctl (.* --only shop_data)`/.exec(said)?.[1] ?? assert.fail(said));
     assert.deepEqual([shop.read('shop_data'), shop.images()], ['a', ['postgres:15', 'tolerant:15']]);
   });

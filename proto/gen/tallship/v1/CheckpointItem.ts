@@ -2,6 +2,7 @@
 // Original file: checkpoints.proto
 
 import type { BackupSourceInput as _tallship_v1_BackupSourceInput, BackupSource as _tallship_v1_BackupSource } from '../../tallship/v1/BackupSource.ts';
+import type { Long } from '@grpc/proto-loader';
 
 /**
  * One copy of a volume or directory in a checkpoint. If `name`, `kept` and `obstacle` are all empty, the next revision did not mount the
@@ -30,6 +31,14 @@ export interface CheckpointItemInput {
    * Whether the data had only a deploy's files when the checkpoint was taken.
    */
   'wasUnchanged'?: (boolean);
+  /**
+   * The item is the data of the revisions from this one to `Checkpoint.revision`. Read it with `firstRevisionOfItem`.
+   */
+  'firstRevision'?: (number);
+  /**
+   * `Copy.restored_at_ms` of the data when the checkpoint was taken, or 0.
+   */
+  'restoredAtMs'?: (number | string | Long);
 }
 
 /**
@@ -59,4 +68,12 @@ export interface CheckpointItem {
    * Whether the data had only a deploy's files when the checkpoint was taken.
    */
   'wasUnchanged'?: (boolean);
+  /**
+   * The item is the data of the revisions from this one to `Checkpoint.revision`. Read it with `firstRevisionOfItem`.
+   */
+  'firstRevision'?: (number);
+  /**
+   * `Copy.restored_at_ms` of the data when the checkpoint was taken, or 0.
+   */
+  'restoredAtMs'?: (number);
 }

@@ -36,6 +36,10 @@ export interface CopyInput {
    * The last `StorageEntry.is_unchanged` that the node has reported for a current copy. It outlasts the node's removal.
    */
   'isUnchanged'?: (boolean);
+  /**
+   * When a restore filled this copy from a backup.
+   */
+  'restoredAtMs'?: (number | string | Long);
 }
 
 export interface Copy {
@@ -70,4 +74,8 @@ export interface Copy {
    * The last `StorageEntry.is_unchanged` that the node has reported for a current copy. It outlasts the node's removal.
    */
   'isUnchanged'?: (boolean);
+  /**
+   * When a restore filled this copy from a backup.
+   */
+  'restoredAtMs'?: (number);
 }

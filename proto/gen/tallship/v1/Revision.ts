@@ -5,6 +5,7 @@ import type { StackRevisionInput as _tallship_v1_StackRevisionInput, StackRevisi
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
 import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from '../../tallship/v1/NetworkSpec.ts';
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
+import type { LineageInput as _tallship_v1_LineageInput, Lineage as _tallship_v1_Lineage } from '../../tallship/v1/Lineage.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -42,6 +43,10 @@ export interface RevisionInput {
    * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
    */
   'beforeFailures'?: (number);
+  /**
+   * Read it with `lineageOf`.
+   */
+  'lineage'?: (_tallship_v1_LineageInput);
   /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */
@@ -83,6 +88,10 @@ export interface Revision {
    * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
    */
   'beforeFailures'?: (number);
+  /**
+   * Read it with `lineageOf`.
+   */
+  'lineage'?: (_tallship_v1_Lineage);
   /**
    * By service name, the replica counts other than 0 that scaling had set when the stack left this revision.
    */

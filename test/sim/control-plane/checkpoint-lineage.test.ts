@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { CheckpointCluster, start } from './checkpoint-cluster.ts';
+
+const db = (tag: number, more: object = {}): object => ({
+  db: { image: `db:${tag}`, volumes: ['data:/data'], ...more },
+});
+
+describe('a checkpoint serves the earlier revisions', { concurrency: 4 }, () => {
+  it('only if no client had a new image, even if that client no longer uses the data', async (t) => {
+    const shop = await start(t, { ...db(1), web: { image: 'web:1', depends_on: ['db'] } });
+    await shop.deploy({ ...db(1), web: { image: 'web:2', depends_on: ['db'] } });
+    shop.write('shop_data', 'migrated');
+    await shop.deploy({ ...db(2), web: { image: 'web:2' } });
+    assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /no deploy has kept one/);
+    await shop.run('stack rollback --with-data shop 2');
+  });
+
+  it('although a service that uses the data only now had a new image then', async (t) => {
+    const shop = await start(t, { ...db(1), web: { image: 'web:1' } });
+    await shop.deploy({ ...db(1), web: { image: 'web:2' } });
+    await shop.deploy({ ...db(2), web: { image: 'web:2', depends_on: ['db'] } });
+    shop.write('shop_data', 'b');
+    await shop.run('stack rollback --with-data shop 1');
+    assert.equal(shop.read('shop_data'), 'a');
+  });
+
+  it('although the history no longer has the revisions in between', async (t) => {
+    const shop = await start(t, db(1));
+    for (const value of ['1', '2']) await shop.deploy(db(1, { environment: { A: value } }));
+    await shop.deploy(db(2));
+    await shop.sim.store.update((tx) => tx.remove('REVISION', 'shop/2'));
+    shop.write('shop_data', 'b');
+    await shop.run('stack rollback --with-data shop 1');
+    assert.equal(shop.read('shop_data'), 'a');
+  });
+
+  for (const [tag, code] of [
+    [1, 0],
+    [2, 1],
+  ] as const)
+    it(`${code === 0 ? 'that' : 'but not those that another image followed, if'} a cluster of format version 6 has recorded`, async (t) => {
+      const shop = await CheckpointCluster.start(t);
+      const setVersion = (version: number): Promise<unknown> =>
+        shop.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
+      const never = { deploy: { labels: { 'tallship.checkpoint': 'never' } } };
+      await setVersion(6);
+      await shop.deploy(db(1));
+      shop.write('shop_data', 'a');
+      await shop.deploy(db(tag, never));
+      assert.equal(shop.sim.store.view().get('REVISION', 'shop/2')?.lineage, undefined);
+      await setVersion(formatVersion);
+      await shop.deploy(db(tag));
+      await shop.deploy(db(3));
+      shop.write('shop_data', 'b');
+      await shop.run('stack rollback --with-data shop 1', { code });
+      assert.equal(shop.read('shop_data'), code === 0 ? 'a' : 'a b');
+    });
+});
