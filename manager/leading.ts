@@ -26,7 +26,7 @@ import {
 } from './api/index.ts';
 import { startAutoscaler } from './autoscaler/index.ts';
 import { BackupLeader, startRehearser } from './backups/index.ts';
-import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/index.ts';
+import { blocksBackups, RestoreRequests, startRestorer } from './backups/restore/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startIssuer } from './certificates/index.ts';
@@ -136,7 +136,11 @@ export function startLeading({
     openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address),
     findNode: (nodeId) => store.view().get('NODE', nodeId),
   });
-  const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
+  const backups = new BackupLeader({
+    ...common('backups'),
+    steps: relay.steps(backupProtocol),
+    isRestoring: blocksBackups,
+  });
   const replication = {
     steps: relay.steps(replicationProtocol),
     prefetchSteps: relay.steps(prefetchProtocol),

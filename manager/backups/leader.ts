@@ -17,7 +17,7 @@ import {
 } from '../../proto/model/backups/backups.ts';
 import type { BackupRun } from '../../proto/model/backups/backups.ts';
 import { operationAdvice } from '../../proto/model/data/operations.ts';
-import type { Restore } from '../../proto/model/backups/restore.ts';
+import { isUnderway, type Restore } from '../../proto/model/backups/restore.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import { clusterVersion, type Batch, type Transaction, type View } from '../store/index.ts';
 import { JobSet, untilStored, type KeyedJob } from '../store/jobs.ts';
@@ -253,7 +253,7 @@ export class BackupLeader implements Running {
   }
 
   /**
-   * The run to execute now, if any. No run executes during a restore. An interrupted run starts again afterwards, so that it does not span
+   * The run to execute now, if any. No run executes while `isRestoring` holds. An interrupted run starts again afterwards, so that it does not span
    * the replacement of the data.
    */
   #currentRun(view: View): BackupRun | undefined {
@@ -265,8 +265,8 @@ export class BackupLeader implements Running {
 
   async #execute(id: string, jobSignal: AbortSignal): Promise<undefined> {
     const { store, clock, log } = this.#options;
-    const isCleaningUp = ({ unclean, updatedAtMs }: Restore): boolean =>
-      unclean.length > 0 && Math.abs(clock.now() - updatedAtMs) < recheckPeriodMs;
+    const isCleaningUp = ({ status, unclean, updatedAtMs }: Restore): boolean =>
+      !isUnderway({ status }) && unclean.length > 0 && Math.abs(clock.now() - updatedAtMs) < recheckPeriodMs;
     const options = { store, clock, signal: jobSignal, timeoutMs: recheckPeriodMs };
     await untilStored((view) => !view.list('RESTORE').some(isCleaningUp), options);
     await this.#exclusive(jobSignal, async (signal) => {

@@ -4,6 +4,7 @@ import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backup
 import type { CaptureRequest } from '../../proto/model/backups/backup-steps.ts';
 import { backupConfigId, backupItem, isRestorable, isSaved, newestFirst } from '../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups/backups.ts';
+import { isOfLoader } from '../../proto/model/backups/restore.ts';
 import { contentOf, isWithin } from '../../proto/model/images/content.ts';
 import {
   isBindSource,
@@ -50,7 +51,9 @@ export function planData(view: View, stack?: string): CaptureRequest[] {
     rehearsed !== undefined &&
     isOfStack(view, item, rehearsed) &&
     item.services.every((name) => name.startsWith(rehearsed));
-  const requests = withUniqueNames([...data, ...dumps]).filter(({ item }) => !isTemporary(item));
+  const isStaged = ({ name, services }: BackupItem): boolean =>
+    [name, ...services].some((one) => isOfLoader(view.list('RESTORE'), one));
+  const requests = withUniqueNames([...data, ...dumps]).filter(({ item }) => !isTemporary(item) && !isStaged(item));
   return stack === undefined ? requests : requests.filter(({ item }) => isOfStack(view, item, stack));
 }
 

@@ -11,9 +11,7 @@ import { verifyAfterRepair } from './verify.ts';
 
 export interface RunPorts extends BackupPorts {
   readonly log: Log;
-  /**
-   * Whether a restore is in progress. Backups must yield to it, because a restore reads the repository without a lock and replaces data.
-   */
+  /** Whether a restore is in progress that reads the repository or is replacing data. No backup is made or removed meanwhile. */
   readonly isRestoring: (view: View) => boolean;
 }
 

@@ -1,4 +1,4 @@
 export { RestoreRequests } from './requests.ts';
 export { startRestorer } from './restorer.ts';
-export { isRestoring } from './state.ts';
+export { blocksBackups, isRestoring } from './state.ts';
 export { isNeededByUndo } from './undo.ts';

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isOfLoader } from '../../../proto/model/backups/restore.ts';
 import { passwordSecretsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { isJob, optionsOf, type Secret, type Service } from '../../../proto/model/index.ts';
 import type { Objects } from '../../../proto/model/stacks/stack-copy.ts';
@@ -33,6 +34,7 @@ export function savedServices(state: SavedState, stack: string): Service[] {
   return state
     .list('service')
     .filter((service) => !service.removing && !optionsOf(service).oneOff && !temporary.has(stackOf(service.spec)))
+    .filter(({ spec }) => !isOfLoader(state.list('restore'), spec.name))
     .filter(({ spec }) => stack === '' || stackOf(spec) === stack);
 }
 
@@ -74,12 +76,14 @@ export function objectsOf(state: SavedState, saved: readonly Service[], withUnus
   };
   const attached = new Set(services.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const created = new Set(services.map(({ name }) => name));
+  // A deployment would have started the services again that it had stopped to replace their data.
+  const pausedIds = new Set(state.list('deployment').flatMap((one) => one.pausedIds));
   return {
     services,
     networks: networks.map(({ spec }) => spec).filter((spec) => isAdded(spec) || attached.has(spec.name)),
     secrets: used('secrets', secrets),
     configs: used('configs', configs),
-    stoppedServices: saved.filter(({ stopped }) => stopped).map(({ spec }) => spec.name),
+    stoppedServices: saved.filter(({ id, stopped }) => stopped && !pausedIds.has(id)).map(({ spec }) => spec.name),
     dependencies: dependenciesIn(state).filter(({ service, on }) => created.has(service) && created.has(on.name)),
   };
 }

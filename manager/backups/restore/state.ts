@@ -20,9 +20,18 @@ import { reportsGone } from '../../volumes/inventory/node-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
 import { describeKeptStandbys } from './standbys.ts';
 
-/** Whether a restore is in progress. No backup may be made or removed during one. */
 export function isRestoring(view: View): boolean {
   return view.list('RESTORE').some(isUnderway);
+}
+
+/**
+ * Whether a restore reads the repository, for which it takes no lock, or is replacing data. A deployment's restore does neither while it
+ * stages its data, which can take as long as a dump.
+ */
+export function blocksBackups(view: View): boolean {
+  return view
+    .list('RESTORE')
+    .some((one) => isUnderway(one) && (one.deploymentId === undefined || one.status.phase !== 'RESTORE_STAGING'));
 }
 
 /** All restore records, oldest first. */
