@@ -110,9 +110,14 @@ export class Installation implements OnCall {
   }
 
   /** Starts a cluster that the caller closes. `equip` is called for each host before its first boot. */
-  static async open(world: World, hostCount: number, equip: (server: Server) => void): Promise<Installation> {
+  static async open(
+    world: World,
+    hostCount: number,
+    equip: (server: Server) => void,
+    formatVersion?: number,
+  ): Promise<Installation> {
     const cluster = new Installation(hostCount, world);
-    await cluster.#found(equip);
+    await cluster.#found(equip, formatVersion);
     return cluster;
   }
 
@@ -222,7 +227,7 @@ export class Installation implements OnCall {
     await this.wait(10_000);
   }
 
-  async #found(equip?: (server: Server) => void): Promise<void> {
+  async #found(equip?: (server: Server) => void, formatVersion?: number): Promise<void> {
     const nowMs = this.clock.now();
     const root = await createRoot('c', nowMs);
     for (const host of this.#hosts) {
@@ -251,7 +256,7 @@ export class Installation implements OnCall {
       this.#servers.push(server);
       equip?.(server);
     }
-    await this.#startManager({ root, workerIds: this.#hosts.slice(1).map(({ nodeId }) => nodeId) });
+    await this.#startManager({ root, formatVersion, workerIds: this.#hosts.slice(1).map(({ nodeId }) => nodeId) });
     for (const host of this.#hosts) host.powerOn();
     this.#step();
     await this.wait(3000);

@@ -23,7 +23,13 @@ export const managerSocket = '/dev/null/manager.sock';
 
 export interface ManagerOptions {
   /** Set for the first start, which founds the cluster. `node1` is the manager's own node. */
-  readonly init?: { readonly root: KeyAndCertificate; readonly workerIds: readonly string[] } | undefined;
+  readonly init?:
+    | {
+        readonly root: KeyAndCertificate;
+        readonly workerIds: readonly string[];
+        readonly formatVersion: number | undefined;
+      }
+    | undefined;
   readonly programs: Programs;
   /** Receives what the manager publishes on the bus. */
   readonly publish: Bus['publish'];
@@ -72,7 +78,10 @@ export async function startManager({ init, programs, publish }: ManagerOptions):
   };
   followTerms({ raft, log, onFailure, start });
   const term = await started.promise;
-  await store.update((tx) => init?.workerIds.forEach((id) => tx.create('NODE', { id })));
+  await store.update((tx) => {
+    init?.workerIds.forEach((id) => tx.create('NODE', { id }));
+    if (init?.formatVersion !== undefined) tx.patch('CLUSTER', 'c', { formatVersion: init.formatVersion });
+  });
   const services = createServices({
     store,
     raft,

@@ -8,7 +8,7 @@ import { isEvictedByRival, placeOf, rivalsOn, type Played, type Scene } from './
 import type { Offer, Site } from './site.ts';
 import { capacityMiB, reserveMiB, sizeMiBOf, type Copy } from './small-disk.ts';
 import { replicated, roles } from './steps.ts';
-import { serviceOf, stackOf } from './writers.ts';
+import { globalService, serviceOf, stackOf } from './writers.ts';
 
 /** How long after the time that is shown a copy may have been made. A power failure of another host can delay it. */
 const delayMsMax = 60_000;
@@ -37,6 +37,7 @@ export function checkCheckpoints(played: Played, tally: Tally): void {
   checkJumps(played);
   checkFollowing(played, tally);
   tally.add('checkpoint copies evicted', after.evicted.length);
+  tally.add('migrations', site.writers.migrations.filter(({ atMs }) => atMs > played.before.atMs).length);
 }
 
 /** Whether an act is a deploy that needs room for nothing but its checkpoint. */
@@ -48,8 +49,9 @@ function describe({ stack, revision }: Offer, { subject, hostname }: CheckpointP
   return `${subject} on ${hostname} for revision ${revision} of ${stack}`;
 }
 
-function dataOf({ writers }: Site, { subject }: CheckpointPart): string {
-  return writers.dataBySubject.get(subject) ?? assert.fail(`no service has written to ${subject}`);
+function dataOf({ writers }: Site, { subject, hostname }: CheckpointPart): string {
+  const data = writers.dataBySubject.get(`${subject} on ${hostname}`) ?? writers.dataBySubject.get(subject);
+  return data ?? assert.fail(`no service has written to ${subject}`);
 }
 
 /** Whether these are the rows from the time that is shown, and no image of a later revision has added one. */
@@ -58,8 +60,15 @@ function isOfRevision(site: Site, { stack, revision }: Offer, part: CheckpointPa
   const [own, next] = [revision, revision + 1].map((number) => view.get('REVISION', `${stack}/${number}`));
   const image = own?.services.find(({ name }) => name === serviceOf(data))?.task.container.image;
   const last = site.writers.of(data).find((write) => write.rows === rows);
+  const isMigrated = site.writers.migrations.some(
+    (write) =>
+      `${rows}\n`.startsWith(`${write.rows}\n`) &&
+      write.atMs > (next?.summary.createdAtMs ?? Infinity) &&
+      own?.services.every(({ task }) => task.container.image !== write.image),
+  );
   return (
     last !== undefined &&
+    !isMigrated &&
     (own === undefined || last.image === image || last.atMs <= (next?.summary.createdAtMs ?? Infinity)) &&
     last.atMs <= part.takenAtMs + delayMsMax &&
     site.writers.hasAllOf(data, rows, part.takenAtMs)
@@ -142,6 +151,7 @@ function checkRollback(played: Played, act: Act, target: Offer, tally: Tally): v
       if (!found.some((write) => write !== undefined && isOfRevision(site, target, part, write.found)))
         throw new Violation('a rollback restores its rows', `${data} has not got those of ${describe(target, part)}`);
       tally.add('copies restored and compared');
+      if (serviceOf(data) === globalService) tally.add('copies of a global service restored');
     }
     return;
   }

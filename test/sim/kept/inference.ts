@@ -13,6 +13,7 @@ import { Violation } from '../violation.ts';
 export function withoutRecords(view: View): View {
   return previewTransaction(view, (tx) => {
     for (const { id } of view.list('KEPT_COPY')) tx.remove('KEPT_COPY', id);
+    for (const { lineage: _, ...revision } of view.list('REVISION')) tx.update('REVISION', revision);
     for (const { id, checkpoints } of view.list('STACK'))
       tx.patch('STACK', id, { checkpoints: checkpoints.map(withoutIds) });
   });
@@ -21,7 +22,7 @@ export function withoutRecords(view: View): View {
 function withoutIds(checkpoint: Checkpoint): Checkpoint {
   const { operationId: _, ...record } = checkpoint;
   const items = record.items.map((item) => {
-    const { copyId: _id, ...rest } = item;
+    const { copyId: _id, firstRevision: _first, restoredAtMs: _restored, ...rest } = item;
     return rest;
   });
   return { ...record, items };

@@ -10,12 +10,12 @@ import { LeftoverRules } from './leftover-rules.ts';
 import { Player, sizeMiBFor, type Act } from './player.ts';
 import { observe, type Scene } from './scene.ts';
 import { Site } from './site.ts';
-import { generateSteps, stacks, type Command, type Step } from './steps.ts';
+import { generateSteps, stacks, traitsOf, type Command, type Step } from './steps.ts';
 
 export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 16): Promise<Outcome> {
   const world = new World(seed);
   world.listener = listener ?? world.listener;
-  const site = await Site.open(world);
+  const site = await Site.open(world, traitsOf(seed));
   const [player, leftovers, tally] = [new Player(site), new LeftoverRules(), new Tally()];
   const transcript: string[] = [];
   const describe = (error: unknown): Violation =>
@@ -28,6 +28,8 @@ export async function runKeptData({ seed, listener }: ChaosOptions, stepCount = 
     const scenes = [await observe(site)];
     const steps = [generateSteps(seed, stepCount), finalRollbacks(scenes)].values().flatMap((some) => some);
     for (const { commands, fault } of steps) {
+      if (site.isOnTrial && scenes.length > stepCount / 2) await site.endTrial();
+      if (site.isOnTrial) tally.add('steps during a trial');
       const running = [...commands.map((one) => player.run(one)), ...(fault ? [player.strike(fault)] : [])];
       const acts = (await Promise.all(running)).flat();
       transcript.push(...acts.map((act) => `  step ${scenes.length - 1}: ${describeAct(act)}`));

@@ -6,15 +6,27 @@ import type { CheckpointSummary } from '../../../proto/gen/tallship/v1/Checkpoin
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
 import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import { isUnderway } from '../../../proto/model/backups/restore.ts';
+import { formatCapabilities, formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import type { Task } from '../../../proto/model/index.ts';
+import { trialFormats } from '../cluster/trial.ts';
 import { Installation } from '../incidents/installation.ts';
 import type { Run } from '../incidents/programs.ts';
 import type { Server } from '../incidents/server.ts';
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
 import { SmallDisk, type Copy } from './small-disk.ts';
-import { firstMounts, replicated, roles, stacks, type Role, type Stack } from './steps.ts';
-import { databaseCommands, services, Writers } from './writers.ts';
+import {
+  firstMounts,
+  logged,
+  migrated,
+  replicated,
+  roles,
+  stacks,
+  type Role,
+  type Stack,
+  type Traits,
+} from './steps.ts';
+import { databaseCommands, globalService, services, Writers } from './writers.ts';
 
 export const hostnames = ['node1', 'node2', 'node3'];
 const settleMsMax = 3 * 60_000;
@@ -57,20 +69,37 @@ export class Site {
   readonly doomed = new Set<string>();
   /** The bad images that have crashed. */
   readonly crashed = new Set<string>();
+  readonly #hasExtras: boolean;
   #releases = 0;
 
-  private constructor(cluster: Installation, disks: readonly SmallDisk[]) {
+  private constructor(cluster: Installation, disks: readonly SmallDisk[], hasExtras: boolean) {
+    this.#hasExtras = hasExtras;
     this.cluster = cluster;
     this.disks = disks;
   }
 
-  static async open(world: World): Promise<Site> {
+  static async open(world: World, { hasExtras, hasTrial }: Traits): Promise<Site> {
     const disks: SmallDisk[] = [];
-    const cluster = await Installation.open(world, hostnames.length, (server) => {
+    const equip = (server: Server): void => {
       disks.push(new SmallDisk(server.host));
       server.execs = databaseCommands(server.host);
-    });
-    return new Site(cluster, disks);
+      if (hasTrial) server.host.capabilities = withFormats(server.host.capabilities, trialFormats);
+    };
+    const cluster = await Installation.open(world, hostnames.length, equip, formatVersion - Number(hasTrial));
+    return new Site(cluster, disks, hasExtras);
+  }
+
+  get isOnTrial(): boolean {
+    return this.cluster.view().cluster()?.formatVersion !== formatVersion;
+  }
+
+  async endTrial(): Promise<void> {
+    for (const { host } of this.disks) {
+      host.capabilities = withFormats(host.capabilities, formatCapabilities);
+      host.restart(100);
+    }
+    await this.settle();
+    assert.equal(this.isOnTrial, false);
   }
 
   async deployAll(sizeMiBOf: () => number): Promise<void> {
@@ -106,9 +135,31 @@ export class Site {
     const copies = { 'tallship.copies': '2', 'tallship.copies.interval': '5s' };
     const labelsOf = (name = ''): object => (replicated.includes(stack) && name.startsWith('data') ? copies : {});
     const commands = { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' };
+    const [hasJob, hasLog] = [this.#hasExtras && migrated.includes(stack), this.#hasExtras && stack === logged];
+    const extras = {
+      ...(hasJob && {
+        migrate: {
+          image: images.includes('app') ? this.#newJobImage(stack) : this.imageOf(`${stack}_migrate`),
+          depends_on: ['db'],
+        },
+      }),
+      ...(hasLog && {
+        log: {
+          image: images.length === roles.length ? this.#newImage('log', false) : this.imageOf(globalService),
+          volumes: ['logs:/data'],
+          deploy: { mode: 'global' },
+        },
+      }),
+    };
+    const dependencies = {
+      db: { condition: 'service_started' },
+      ...(hasJob && { migrate: { condition: 'service_completed_successfully' } }),
+    };
     return {
-      services: { db: { ...db, deploy: { labels: commands } }, app: { ...app, depends_on: ['db'] } },
-      volumes: Object.fromEntries(names.map((name) => [name, { labels: labelsOf(name) }])),
+      services: { db: { ...db, deploy: { labels: commands } }, app: { ...app, depends_on: dependencies }, ...extras },
+      volumes: Object.fromEntries(
+        [...names, ...(hasLog ? ['logs'] : [])].map((name) => [name, { labels: labelsOf(name) }]),
+      ),
     };
   }
 
@@ -192,7 +243,18 @@ export class Site {
     ];
   }
 
-  #newImage(role: Role, isBad: boolean): string {
+  #newJobImage(stack: Stack): string {
+    const image = `migrate:${(this.#releases += 1)}`;
+    const step = (run: Run): void => {
+      const database = this.instanceOf(`${stack}_db`);
+      const host = database && this.server(database.hostname).host;
+      if (host && this.writers.migrate({ ...database, host }, image, this.cluster.clock.now())) run.exit(0);
+    };
+    this.cluster.programs.set(image, { step });
+    return image;
+  }
+
+  #newImage(role: string, isBad: boolean): string {
     const image = `${role}:${(this.#releases += 1)}`;
     if (isBad) this.doomed.add(image);
     const step = (run: Run): void => {
@@ -204,4 +266,8 @@ export class Site {
     this.cluster.programs.set(image, { step });
     return image;
   }
+}
+
+function withFormats(capabilities: readonly string[], formats: readonly string[]): string[] {
+  return [...capabilities.filter((one) => ![...formatCapabilities, ...trialFormats].includes(one)), ...formats];
 }

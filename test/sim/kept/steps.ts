@@ -19,6 +19,21 @@ export const firstMounts: Readonly<Record<Stack, Readonly<Record<Role, readonly 
 /** The stacks whose database has a standby copy. */
 export const replicated: readonly Stack[] = ['shop', 'wiki'];
 
+/** What a seed adds to the stacks and the cluster. */
+export interface Traits {
+  /** Whether the stacks in `migrated` have a job that migrates their database, and `logged` has a global service with a volume. */
+  readonly hasExtras: boolean;
+  /** Whether the nodes are on trial for the first half of the steps, so that the cluster stores the previous format version. */
+  readonly hasTrial: boolean;
+}
+
+export const migrated: readonly Stack[] = ['shop', 'wiki'];
+export const logged: Stack = 'blog';
+
+export function traitsOf(seed: number): Traits {
+  return { hasExtras: seed % 5 === 0, hasTrial: seed % 10 === 5 || seed % 10 === 9 };
+}
+
 /** `choice` is from 0 to below 1. It picks among the revisions, leftovers, hosts or sizes that there are when the command runs. */
 export interface Command {
   readonly kind: CommandKind;

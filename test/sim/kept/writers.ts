@@ -5,9 +5,10 @@ import { describeSource } from '../../../proto/model/index.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { Run } from '../incidents/programs.ts';
 import { sizeMiBOf } from './small-disk.ts';
-import { roles, stacks } from './steps.ts';
+import { logged, roles, stacks } from './steps.ts';
 
 export const services = stacks.flatMap((stack) => roles.map((role) => `${stack}_${role}`));
+export const globalService = `${logged}_log`;
 
 /** A container has found some rows in its mount, and has added one. */
 export interface Write {
@@ -19,30 +20,36 @@ export interface Write {
 }
 
 export function serviceOf(data: string): string {
-  return data.replace(/:.*/, '');
+  return data.replace(/[@:].*/, '');
 }
 
 export function stackOf(data: string): string {
   return data.replace(/_.*/, '');
 }
 
-/** Data is named by its service and mount point, such as `shop_db:/data`, whichever volume has it. */
+/** Data is named by its service and mount point, such as `shop_db:/data`, whichever volume has it. A global service's has the host too. */
 export class Writers {
   /** The sizes that the next writes give the data. */
   readonly resizes = new Map<string, number>();
   /** The data that `tsctl` means by a subject such as `volume shop_data`. */
   readonly dataBySubject = new Map<string, string>();
+  /** The writes that jobs have had a database make, with the job's image. */
+  readonly migrations: Write[] = [];
   readonly #writes = new Map<string, Write[]>();
   #count = 0;
 
   /** Adds a row to each mount of a container, unless it is frozen or an upgrade's temporary one. */
-  write({ host, container, task }: Run, atMs: number): void {
+  write({ host, container, task }: Pick<Run, 'host' | 'container' | 'task'>, atMs: number): void {
     const service = task.serviceName;
-    if (!services.includes(service) || [...host.containers.frozen].some(({ ids }) => ids.includes(container.id)))
+    const isGlobal = service === globalService;
+    if (
+      !(isGlobal || services.includes(service)) ||
+      [...host.containers.frozen].some(({ ids }) => ids.includes(container.id))
+    )
       return;
     const { disk } = host.machine;
     for (const { name = '', source, destination: target } of container.mounts) {
-      const data = `${service}:${target}`;
+      const data = `${service}${isGlobal ? `@${host.nodeId}` : ''}:${target}`;
       const found = disk.read(`${source}/rows`) ?? data;
       const rows = `${found}\n${(this.#count += 1)} ${this.resizes.get(data) ?? sizeMiBOf(found)}`;
       this.resizes.delete(data);
@@ -54,8 +61,20 @@ export class Writers {
       ]);
       const isAnonymous = task.spec.container.mounts.some((one) => one.target === target && one.source === '');
       const anonymous = isAnonymous ? { service, target, slot: 1 } : undefined;
-      this.dataBySubject.set(describeSource(name || source, anonymous), data);
+      const subject = describeSource(name || source, anonymous);
+      this.dataBySubject.set(subject, data);
+      if (isGlobal) this.dataBySubject.set(`${subject} on ${host.nodeId}`, data);
     }
+  }
+
+  /** Has a database add a row for a job's image. Returns false if the database is frozen. */
+  migrate(database: Pick<Run, 'host' | 'container' | 'task'>, image: string, atMs: number): boolean {
+    const data = `${database.task.serviceName}:/data`;
+    const { length } = this.of(data);
+    this.write(database, atMs);
+    const added = this.of(data).slice(length);
+    this.migrations.push(...added.map((write) => ({ ...write, image })));
+    return added.length > 0;
   }
 
   all(): string[] {
