@@ -139,7 +139,7 @@ export function startLeading({
   const backups = new BackupLeader({
     ...common('backups'),
     steps: relay.steps(backupProtocol),
-    isRestoring: blocksBackups,
+    blocksBackups,
   });
   const replication = {
     steps: relay.steps(replicationProtocol),

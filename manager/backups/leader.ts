@@ -130,14 +130,14 @@ export class BackupLeader implements Running {
   /** Removes a backup. Unlike retention, this removes it even if it is the last backup of an item. */
   remove(id: string, actor: string, signal: AbortSignal): Promise<BackupRun> {
     return this.#exclusive(signal, async (either) => {
-      const { store, log, isRestoring } = this.#options;
+      const { store, log, blocksBackups } = this.#options;
       const run = store.view().get('BACKUP_RUN', id);
       const verification = store.view().get('BACKUP_CONFIG', backupConfigId)?.verification;
       if (run === undefined && !verification?.unrecordedRunIds.includes(id))
         throw new AppError('notFound', `backup ${id} not found`);
       if (run !== undefined && !isFinished(run))
         throw new AppError('failedPrecondition', `backup ${id} has not finished; ${adviceOn(run)}`);
-      if (isRestoring(store.view()))
+      if (blocksBackups(store.view()))
         throw new AppError('failedPrecondition', 'a restore is running; see `tsctl operation ls`');
       requireOn(requireConfig(store.view()));
       log.info({ actor, backup: id }, 'removing a backup');
@@ -201,7 +201,7 @@ export class BackupLeader implements Running {
   }
 
   async #work(): Promise<number | undefined> {
-    const { store, clock, isRestoring } = this.#options;
+    const { store, clock, blocksBackups } = this.#options;
     if (rejoinedHostOf(store.view()) !== undefined) await store.update(followRejoinedHost);
     const view = store.view();
     const run = this.#currentRun(view);
@@ -217,7 +217,7 @@ export class BackupLeader implements Running {
       return undefined;
     }
     const nowMs = clock.now();
-    if (isRestoring(view)) return nowMs + recheckPeriodMs;
+    if (blocksBackups(view)) return nowMs + recheckPeriodMs;
     const { nextRunAtMs } = config;
     const isDue = nextRunAtMs > 0 && nextRunAtMs <= nowMs;
     const { atMs: retryAtMs = Infinity, retryOf = [] } = nextRetry(view) ?? {};
@@ -242,9 +242,9 @@ export class BackupLeader implements Running {
 
   /** The job of the scheduled verification, if that is due. Like a run, it yields to a restore, and starts again afterwards. */
   #dueVerification(view: View): KeyedJob[] {
-    const { clock, isRestoring } = this.#options;
+    const { clock, blocksBackups } = this.#options;
     const { paused, verifySchedule } = { ...view.get('BACKUP_CONFIG', backupConfigId) };
-    if (paused !== '' || !isCheckDue(verifySchedule, clock.now()) || isRestoring(view)) return [];
+    if (paused !== '' || !isCheckDue(verifySchedule, clock.now()) || blocksBackups(view)) return [];
     const run = async (signal: AbortSignal): Promise<undefined> => {
       await this.#exclusive(signal, (either) => verifyOnSchedule(this.#options, this.#client(either), either));
       return undefined;
@@ -253,12 +253,12 @@ export class BackupLeader implements Running {
   }
 
   /**
-   * The run to execute now, if any. No run executes while `isRestoring` holds. An interrupted run starts again afterwards, so that it does not span
+   * The run to execute now, if any. No run executes while `blocksBackups` holds. An interrupted run starts again afterwards, so that it does not span
    * the replacement of the data.
    */
   #currentRun(view: View): BackupRun | undefined {
     const config = view.get('BACKUP_CONFIG', backupConfigId);
-    if (config?.target === undefined || config.paused !== '' || this.#options.isRestoring(view)) return undefined;
+    if (config?.target === undefined || config.paused !== '' || this.#options.blocksBackups(view)) return undefined;
     const runs = unfinishedRuns(view);
     return runs.find(({ state }) => state === 'BACKUP_RUNNING') ?? runs.at(-1);
   }

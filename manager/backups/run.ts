@@ -11,8 +11,8 @@ import { verifyAfterRepair } from './verify.ts';
 
 export interface RunPorts extends BackupPorts {
   readonly log: Log;
-  /** Whether a restore is in progress that reads the repository or is replacing data. No backup is made or removed meanwhile. */
-  readonly isRestoring: (view: View) => boolean;
+  /** Whether a restore is in progress during which no backup may be made or removed. */
+  readonly blocksBackups: (view: View) => boolean;
 }
 
 const attemptsMax = 3;
@@ -109,7 +109,7 @@ async function applyRetention(ports: RunPorts, client: RepositoryClient, latest:
   const { store, clock } = ports;
   await client.sync();
   const view = store.view();
-  if (ports.isRestoring(view)) return;
+  if (ports.blocksBackups(view)) return;
   const { retention = defaultRetention, prunedAtMs = 0 } = view.get('BACKUP_CONFIG', backupConfigId) ?? {};
   const expired = expiredRuns(view.list('BACKUP_RUN'), client.clusterId, retention);
   const runIds = expired.map(({ id }) => id).filter((id) => id !== latest.id);
@@ -122,13 +122,13 @@ async function applyRetention(ports: RunPorts, client: RepositoryClient, latest:
  * deletion fails, `sync` brings the records back.
  */
 export async function forgetRuns(
-  { store, clock, isRestoring }: RunPorts,
+  { store, clock, blocksBackups }: RunPorts,
   client: RepositoryClient,
   request: { readonly runIds: readonly string[]; readonly latest?: BackupRun; readonly prune: boolean },
 ): Promise<void> {
   await store.update((tx) => request.runIds.forEach((id) => tx.remove('BACKUP_RUN', id)));
   try {
-    if (isRestoring(store.view())) throw new AppError('failedPrecondition', 'a restore has begun');
+    if (blocksBackups(store.view())) throw new AppError('failedPrecondition', 'a restore has begun');
     await client.onAny({ action: 'forget', ...request });
   } catch (error) {
     await client.sync().catch(() => undefined);

@@ -179,7 +179,7 @@ export function withReplacedCopy(volume: Volume, given: Copy, heirId: string): V
  */
 export function discardCopy(volume: Volume, copy: Copy): Volume {
   return {
-    ...withoutCopy(withoutLineage(volume), copy),
+    ...withoutCopy(withNoneSuperseded(volume), copy),
     wasReset: volume.wasReset || volume.ownerNodeId === copy.nodeId,
   };
 }
@@ -198,6 +198,6 @@ export function withoutCurrentCopies(volume: Volume): Volume {
  * Clears `isSuperseded` on all copies, so that none of them may be replaced as redundant. Once the current copy is lost or replaced, the
  * copies that moves left behind may hold data that exists nowhere else.
  */
-export function withoutLineage(volume: Volume): Volume {
+export function withNoneSuperseded(volume: Volume): Volume {
   return { ...volume, copies: volume.copies.map((copy) => ({ ...copy, isSuperseded: false })) };
 }

@@ -31,11 +31,14 @@ function temporaryStacksIn(state: SavedState): Set<string> {
 /** The restorable services in a saved state: those of one stack, or all of them if `stack` is empty. */
 export function savedServices(state: SavedState, stack: string): Service[] {
   const temporary = temporaryStacksIn(state);
+  // A deployment would have started the services again that it had stopped to replace their data.
+  const pausedIds = new Set(state.list('deployment').flatMap((one) => one.pausedIds));
   return state
     .list('service')
     .filter((service) => !service.removing && !optionsOf(service).oneOff && !temporary.has(stackOf(service.spec)))
     .filter(({ spec }) => !isOfLoader(state.list('restore'), spec.name))
-    .filter(({ spec }) => stack === '' || stackOf(spec) === stack);
+    .filter(({ spec }) => stack === '' || stackOf(spec) === stack)
+    .map((service) => (pausedIds.has(service.id) ? { ...service, stopped: false } : service));
 }
 
 /** Whether a service is an unscheduled job outside any stack. A restore does not create such a job, because that would run it again. */
@@ -76,14 +79,12 @@ export function objectsOf(state: SavedState, saved: readonly Service[], withUnus
   };
   const attached = new Set(services.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const created = new Set(services.map(({ name }) => name));
-  // A deployment would have started the services again that it had stopped to replace their data.
-  const pausedIds = new Set(state.list('deployment').flatMap((one) => one.pausedIds));
   return {
     services,
     networks: networks.map(({ spec }) => spec).filter((spec) => isAdded(spec) || attached.has(spec.name)),
     secrets: used('secrets', secrets),
     configs: used('configs', configs),
-    stoppedServices: saved.filter(({ id, stopped }) => stopped && !pausedIds.has(id)).map(({ spec }) => spec.name),
+    stoppedServices: saved.filter(({ stopped }) => stopped).map(({ spec }) => spec.name),
     dependencies: dependenciesIn(state).filter(({ service, on }) => created.has(service) && created.has(on.name)),
   };
 }

@@ -14,7 +14,7 @@ import {
   type RestoreItem,
   type RestoreStatus,
 } from '../../../proto/model/backups/restore.ts';
-import { describeJobWait, jobBlockingStop, type View } from '../../store/index.ts';
+import { clusterVersion, describeJobWait, jobBlockingStop, type View } from '../../store/index.ts';
 import { usesSource } from '../../volumes/inventory/data-inventory.ts';
 import { reportsGone } from '../../volumes/inventory/node-inventory.ts';
 import { mountsOfTask } from '../../volumes/inventory/users.ts';
@@ -25,13 +25,17 @@ export function isRestoring(view: View): boolean {
 }
 
 /**
- * Whether a restore reads the repository, for which it takes no lock, or is replacing data. A deployment's restore does neither while it
- * stages its data, which can take as long as a dump.
+ * Whether a restore reads the repository, for which it takes no lock, or is stopping services or replacing data. A deployment's restore
+ * does none of that while it stages its data, which can take as long as a dump.
  */
 export function blocksBackups(view: View): boolean {
-  return view
-    .list('RESTORE')
-    .some((one) => isUnderway(one) && (one.deploymentId === undefined || one.status.phase !== 'RESTORE_STAGING'));
+  const isOnlyStaging = ({ status, deploymentId = '' }: Restore): boolean => {
+    const deployment = view.get('DEPLOYMENT', deploymentId);
+    // An earlier release would restore the temporary services in the saved state, and leave the stopped ones stopped.
+    if (deployment === undefined || status.phase !== 'RESTORE_STAGING' || clusterVersion(view) < 7) return false;
+    return deployment.pausedIds.length === 0 || deployment.steps[0]?.action === 'STEP_REPLACE_DATA';
+  };
+  return view.list('RESTORE').some((one) => isUnderway(one) && !isOnlyStaging(one));
 }
 
 /** All restore records, oldest first. */

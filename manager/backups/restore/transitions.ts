@@ -19,7 +19,7 @@ import {
   newCopy,
   Volumes,
   withCopy,
-  withoutLineage,
+  withNoneSuperseded,
   withReplacedCopy,
 } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
@@ -152,7 +152,7 @@ export function makeCurrent(
  */
 function withRestored({ view, nowMs }: Transaction, before: Volume, item: RestoreItem, node: Node): Volume {
   const { isUnverified: _, ...stored } = before;
-  let volume = withoutLineage(stored);
+  let volume = withNoneSuperseded(stored);
   const previous = copyOn(volume, item.previousNodeId);
   if (previous !== undefined && previous.nodeId !== node.id) volume = withReplacedCopy(volume, previous, node.id);
   const isGlobal = previous?.isGlobal === true;

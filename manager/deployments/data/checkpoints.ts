@@ -8,7 +8,7 @@ import { parseEmptyKept } from '../../../proto/model/data/set-aside.ts';
 import type { Deployment } from '../../../proto/model/index.ts';
 import { isAutomaticRollback } from '../../../proto/model/stacks/deployment.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
-import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
 import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
 import { firstRevisionOfItem, restoredAtMsOf } from '../../volumes/legacy/lineage.ts';
@@ -107,7 +107,7 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
       });
     const name = copy?.form === 'KEPT_CHECKPOINT' ? copy.location : '';
     const kept = copy?.form === 'KEPT_SET_ASIDE' ? copy.location : '';
-    const wasUnchanged = clusterVersion(tx.view) >= 6 && isRefillable(data.source, nodeId, tx.view);
+    const wasUnchanged = isRefillable(data.source, nodeId, tx.view);
     return {
       data,
       nodeId,
@@ -120,7 +120,7 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
       ...(wasUnchanged && { wasUnchanged }),
     };
   });
-  const added = { ...content, revision, items, ...(clusterVersion(tx.view) >= 6 && { operationId: operation.id }) };
+  const added = { ...content, revision, items, operationId: operation.id };
   // A deploy that ended before it changed the stack has left older copies of the same revision. To restore some of each deploy would
   // discard the writes between the two. A record of data that was set aside, unmounted or copied to another mount always stays.
   const isReplaced = (one: Checkpoint): boolean =>

@@ -74,7 +74,10 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
       (copy) =>
         `${describeCopy(copy)} is not in the checkpoint, so it keeps its later writes and may not match the restored data`,
     );
-  const endedAtMs = view.get('REVISION', `${stack}/${target.summary.revision + 1}`)?.createdAtMs ?? Infinity;
+  const history = view.lookup('REVISION', 'stack', stack);
+  const next = history.find(({ summary }) => summary.revision === target.summary.revision + 1);
+  // If the history no longer has the next revision, warn of any restore since the target began.
+  const endedAtMs = history.at(-1)?.id === target.id ? Infinity : (next ?? target).createdAtMs;
   const replaced = saved
     .filter(({ record, item, copy, data, nodeId }) =>
       // A later restore changes data that was left where it is, but not a copy.

@@ -26,7 +26,7 @@ import {
   Volumes,
   withCopy,
   withoutCurrentCopies,
-  withoutLineage,
+  withNoneSuperseded,
   withReplacedCopy,
   withStaleCopy,
 } from '../volumes.ts';
@@ -161,7 +161,7 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
   const companions = isStaleOn(volumes.get(source), node.id) ? staleCompanionsOf(source, node, volumes) : [];
   if (goesWithService(volumes.get(source), node, tx.view)) recordSlotVolumes(source, node, volumes);
   const { isUnverified: _, ...stored } = volumes.get(source);
-  let volume = withoutLineage(stored);
+  let volume = withNoneSuperseded(stored);
   refuseHeld(source, volumes, node.id);
   if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
   const replication = tx.get('REPLICATION', source);

@@ -1,5 +1,6 @@
 /** Works out which revisions of a stack share their data, because no other image has run on it between them. */
 import type { BackupSource } from '../../../proto/gen/tallship/v1/BackupSource.ts';
+import type { ImageUse } from '../../../proto/gen/tallship/v1/ImageUse.ts';
 import type { Lineage } from '../../../proto/gen/tallship/v1/Lineage.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -15,8 +16,8 @@ export function newLineage(firstRevision: number): Lineage {
 }
 
 /**
- * The lineage of the revision `next`, which follows `last`. A new image reaches the data of its service, and of the services that it uses.
- * It may reach all of the stack's data if it is that of a job that shows no dependency, or if it is that of any job or service with data
+ * The lineage of the revision `next`, which follows `last`. An image reaches the data of its service, and of the services that it uses. A
+ * new one may reach all of the stack's data if it is that of a job that shows no dependency, or if it is that of any job or service with data
  * and its deploy has kept no checkpoint, which would have listed the data that it uses.
  */
 export function nextLineage(
@@ -29,7 +30,6 @@ export function nextLineage(
   const changed = next.services.filter(({ name, task }) =>
     last.services.every((old) => old.name !== name || !isSameImage(old.task.container, task.container)),
   );
-  if (changed.length === 0) return lineage;
   const graph = graphOf(view, stack);
   const { checkpoints = [] } = { ...view.get('STACK', stack) };
   const hasCheckpoint = checkpoints.some(({ revision, items }) => revision === summary.revision && items.length > 0);
@@ -38,22 +38,31 @@ export function nextLineage(
       ? !hasCheckpoint || reachedBy(spec, graph).length === 0
       : !hasCheckpoint && sourcesOf(view, spec).length > 0;
   if (changed.some(mayReachAll)) return newLineage(firstRevision);
-  const reached = changed.flatMap((spec) => [...reachedBy(spec, graph).map((other) => other.spec), spec]);
-  const added = [...new Map(reached.map((spec) => [spec.name, sourcesOf(view, spec)]))].map(([service, sources]) => ({
-    service,
-    sources,
-    firstRevision,
-  }));
-  // Drop the entries that a new one covers, and those that no stored revision precedes.
   const oldest = view.lookup('REVISION', 'stack', stack)[0]?.summary.revision ?? 0;
-  const earlier = lineage.uses.filter(
-    (use) =>
-      use.firstRevision > oldest &&
-      !added.some(
-        ({ service, sources }) => service === use.service && use.sources.every((one) => sources.includes(one)),
-      ),
+  const all = [
+    ...lineage.uses.filter((use) => use.firstRevision > oldest),
+    ...changed.map(({ name }) => ({ service: name, firstRevision, sources: [], holders: [] })),
+  ];
+  // An image that a service keeps can reach further data, through a changed mount or a new dependency.
+  const uses = all.map((use): ImageUse => {
+    const isPresent = all.findLast(({ service }) => service === use.service) === use;
+    const spec = next.services.find(({ name }) => isPresent && name === use.service);
+    const reached = spec === undefined ? [] : [spec, ...reachedBy(spec, graph).map((other) => other.spec)];
+    return {
+      ...use,
+      sources: [...new Set([...use.sources, ...reached.flatMap((one) => sourcesOf(view, one))])],
+      holders: [...new Set([...use.holders, ...reached.map(({ name }) => name)])],
+    };
+  });
+  return { ...lineage, uses: uses.filter((use, at) => !uses.slice(at + 1).some((later) => covers(later, use))) };
+}
+
+function covers(later: ImageUse, { service, sources, holders }: ImageUse): boolean {
+  return (
+    later.service === service &&
+    sources.every((one) => later.sources.includes(one)) &&
+    holders.every((one) => later.holders.includes(one))
   );
-  return { ...lineage, uses: [...earlier, ...added] };
 }
 
 /** The earliest revision that has the same data in a volume or directory as the revision with these services and this lineage. */
@@ -65,7 +74,7 @@ export function firstRevisionOf(
   const isAmong = (sources: readonly string[]): boolean => sources.some((one) => isWithin(one, data.source));
   const users = services.filter((spec) => mounts(view, spec, data) && !isAmong(sourcesOf(view, spec)));
   const uses = lineage.uses.filter(
-    ({ service, sources }) => isAmong(sources) || users.some(({ name }) => name === service),
+    ({ sources, holders }) => isAmong(sources) || users.some(({ name }) => holders.includes(name)),
   );
   return Math.max(lineage.firstRevision, ...uses.map((use) => use.firstRevision));
 }

@@ -10,7 +10,7 @@ import { successorOf } from '../inventory/node-inventory.ts';
 import { firstRevisionOf, newLineage, nextLineage } from '../kept/lineage.ts';
 import { copyOn } from '../volumes.ts';
 
-export function lineageOf(view: View, revision: Revision): Lineage {
+function lineageOf(view: View, revision: Revision): Lineage {
   return revision.lineage ?? lineageAfter(view, revision.stack, revision.summary.revision - 1, revision);
 }
 
@@ -36,9 +36,9 @@ export function firstRevisionOfItem(
 ): number {
   if (firstRevision !== undefined) return firstRevision;
   const revision = view.get('REVISION', `${stack}/${number}`);
-  return revision === undefined
-    ? number
-    : firstRevisionOf(view, { ...revision, lineage: lineageOf(view, revision) }, data);
+  if (revision === undefined) return number;
+  // Add the dependencies that have been declared since, which changes no spec and so records no revision.
+  return firstRevisionOf(view, { ...revision, lineage: lineageAfter(view, stack, number, revision) }, data);
 }
 
 /** When the data that a node had at `atMs` was restored from a backup, or 0 if it was not. */

@@ -14,7 +14,7 @@ import {
   currentCopies,
   newCopy,
   withCopy,
-  withoutLineage,
+  withNoneSuperseded,
   withReplacedCopy,
   type Volumes,
 } from '../volumes.ts';
@@ -110,7 +110,7 @@ function followReport(volume: Volume, { node, mark: { sinceMs, slot, isStale } }
     claim.nodeId === '' && (slot === 0 || claim.slot === slot) ? { ...claim, nodeId: node.id } : claim,
   );
   const ownerNodeId = slot === 0 ? node.id : released.ownerNodeId;
-  return { ...withCopy(withoutLineage(released), copy), claims, ownerNodeId };
+  return { ...withCopy(withNoneSuperseded(released), copy), claims, ownerNodeId };
 }
 
 /**

@@ -14,7 +14,7 @@ import { sinceVersion5, type Transaction, type TryPlacement, type View } from '.
 import { describeAll, describeData, reportsGone } from '../inventory/node-inventory.ts';
 import { recordStale } from '../kept/stale.ts';
 import { isReady } from '../move/state.ts';
-import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy, withNoneSuperseded, withReplacedCopy } from '../volumes.ts';
 import {
   denyLeases,
   fastLeaseMs,
@@ -348,7 +348,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
   const target = tx.get('NODE', group.records[0]?.promotion?.toId ?? '');
   if (target !== undefined) handOverRefillable(tx, group, operation, target);
   for (const { promotion, ...record } of group.records) {
-    const volume = withoutLineage(volumes.get(record.id));
+    const volume = withNoneSuperseded(volumes.get(record.id));
     const [old, to] = [copyOn(volume, group.ownerId), tx.get('NODE', promotion?.toId ?? '')];
     if (promotion === undefined || old === undefined || to === undefined)
       throw new AppError('internal', 'incomplete promotion');

@@ -5,7 +5,7 @@ import { ownerOfSlot, type Node } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { entryOn, stateOn } from '../inventory/node-inventory.ts';
 import { writtenFilesOf } from '../inventory/written-files.ts';
-import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy, withNoneSuperseded, withReplacedCopy } from '../volumes.ts';
 
 /** The part of a replication group that this file needs. */
 interface Refill {
@@ -42,7 +42,7 @@ export function handOverRefillable(tx: Transaction, group: Refill, operation: Ke
   const volumes = new Volumes(tx.view);
   const reused = earlierCopiesOn(to, group).filter((source) => entryOn(tx.view, to, source)?.isUnchanged);
   for (const source of new Set([...group.refillable, ...reused])) {
-    const stored = withoutLineage(volumes.get(source));
+    const stored = withNoneSuperseded(volumes.get(source));
     const old = copyOn(stored, group.ownerId);
     const left = old === undefined ? stored : withReplacedCopy(stored, old, '');
     if (!reused.includes(source)) {

@@ -103,7 +103,7 @@ export class BackupCluster {
       store,
       clock: this.clock,
       log: createLog({ component: 'backups', level: 'fatal' }),
-      isRestoring: () => this.isRestoring,
+      blocksBackups: () => this.isRestoring,
       steps: {
         run: ({ nodeId, step }, signal) => run(nodeId, step, signal),
         pair: async ({ nodeId, step }, server, signal) => [

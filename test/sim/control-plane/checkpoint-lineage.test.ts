@@ -17,10 +17,38 @@ describe('a checkpoint serves the earlier revisions', { concurrency: 4 }, () => 
     await shop.run('stack rollback --with-data shop 2');
   });
 
+  it('only if no new image has reached the data later, through a changed mount', async (t) => {
+    const services = (web: number, source: string): object => ({
+      ...db(1, { volumes: [`${source}:/data`] }),
+      web: { image: `web:${web}`, depends_on: ['db'], deploy: { labels: { 'tallship.checkpoint': 'always' } } },
+    });
+    const shop = await start(t, services(1, 'data'));
+    await shop.deploy(services(1, 'files'));
+    shop.write('shop_files', 'a');
+    await shop.sim.clock.advance(6000);
+    for (const [web, source] of [
+      [2, 'files'],
+      [2, 'data'],
+      [3, 'data'],
+    ] as const)
+      await shop.deploy(services(web, source));
+    assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /no deploy has kept one/);
+    await shop.run('stack rollback --with-data shop 4');
+  });
+
+  it('only if no new image has reached the data later, through a dependency that is declared later', async (t) => {
+    const shop = await start(t, { ...db(1), web: { image: 'web:1' } });
+    await shop.deploy({ ...db(1), web: { image: 'web:2' } });
+    await shop.deploy({ ...db(1), web: { image: 'web:2', depends_on: ['db'] } });
+    await shop.deploy({ ...db(2), web: { image: 'web:2', depends_on: ['db'] } });
+    assert.match(await shop.run('stack rollback --with-data shop 1', { code: 1 }), /no deploy has kept one/);
+    await shop.run('stack rollback --with-data shop 2');
+  });
+
   it('although a service that uses the data only now had a new image then', async (t) => {
     const shop = await start(t, { ...db(1), web: { image: 'web:1' } });
     await shop.deploy({ ...db(1), web: { image: 'web:2' } });
-    await shop.deploy({ ...db(2), web: { image: 'web:2', depends_on: ['db'] } });
+    await shop.deploy({ ...db(2), web: { image: 'web:2', environment: { DB_HOST: 'db' } } });
     shop.write('shop_data', 'b');
     await shop.run('stack rollback --with-data shop 1');
     assert.equal(shop.read('shop_data'), 'a');

@@ -63,6 +63,23 @@ test('a backup runs beside the dump of an upgrade, and restores the stack as it 
   assert.deepEqual(cluster.host(1).disk.rows.get('shop_data'), ['saved']);
 });
 
+test('a backup that is running when an upgrade stops the database starts again, and saves its files', async (t) => {
+  const cluster = await start(t);
+  cluster.server(1).execs = { ...databaseCommands(cluster.host(1)), waitExec: () => new Promise(() => undefined) };
+  cluster.host(1).restart(100);
+  await cluster.wait(5000);
+  const more = { deploy: { labels: { ...labels, 'tallship.backup.exclude': '/data' } } };
+  await deploy(cluster, 'shop', fileOf('db:1', more));
+  const backup = cluster.type('tsctl backup run');
+  await cluster.wait(10_000);
+  assert.equal(cluster.view().list('BACKUP_RUN')[0]?.state, 'BACKUP_RUNNING');
+  void cluster.type('tsctl stack deploy --no-resolve-image --upgrade-service db -c - shop', fileOf('db:2', more));
+  assert.equal((await backup).code, 0);
+  const [{ attempts, items } = assert.fail()] = cluster.view().list('BACKUP_RUN');
+  assert.equal(attempts, 2);
+  assert.notEqual(items.find(({ name }) => name === 'shop_data')?.snapshotId ?? '', '');
+});
+
 test('a rollback says that its data came from a backup, also once the restore is forgotten', async (t) => {
   const cluster = await start(t);
   await cluster.tsctl('backup run');

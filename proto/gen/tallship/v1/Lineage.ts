@@ -1,17 +1,20 @@
 // @ts-nocheck
 // Original file: checkpoints.proto
 
-import type { DataUseInput as _tallship_v1_DataUseInput, DataUse as _tallship_v1_DataUse } from '../../tallship/v1/DataUse.ts';
+import type { ImageUseInput as _tallship_v1_ImageUseInput, ImageUse as _tallship_v1_ImageUse } from '../../tallship/v1/ImageUse.ts';
 
 /**
  * Says for each volume or directory of a revision since which revision no other image may have changed it.
  */
 export interface LineageInput {
   /**
-   * Applies to the data that no entry of `uses` names.
+   * The last revision with a new image that may have reached any of the stack's data.
    */
   'firstRevision'?: (number);
-  'uses'?: (_tallship_v1_DataUseInput)[];
+  /**
+   * The images that services have got since then, oldest first.
+   */
+  'uses'?: (_tallship_v1_ImageUseInput)[];
 }
 
 /**
@@ -19,8 +22,11 @@ export interface LineageInput {
  */
 export interface Lineage {
   /**
-   * Applies to the data that no entry of `uses` names.
+   * The last revision with a new image that may have reached any of the stack's data.
    */
   'firstRevision': (number);
-  'uses': (_tallship_v1_DataUse)[];
+  /**
+   * The images that services have got since then, oldest first.
+   */
+  'uses': (_tallship_v1_ImageUse)[];
 }

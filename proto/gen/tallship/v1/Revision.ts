@@ -44,7 +44,7 @@ export interface RevisionInput {
    */
   'beforeFailures'?: (number);
   /**
-   * Read it with `lineageOf`.
+   * manager/volumes/legacy/lineage.ts infers it if it is absent.
    */
   'lineage'?: (_tallship_v1_LineageInput);
   /**
@@ -89,7 +89,7 @@ export interface Revision {
    */
   'beforeFailures'?: (number);
   /**
-   * Read it with `lineageOf`.
+   * manager/volumes/legacy/lineage.ts infers it if it is absent.
    */
   'lineage'?: (_tallship_v1_Lineage);
   /**
