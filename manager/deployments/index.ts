@@ -12,6 +12,7 @@ export { earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data
 export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';
 export { replacementsOf } from './data-steps/replacements.ts';
 export { copyConflictOf, hasMovedData } from './data/rollback-checks.ts';
+export { recordOneOffRuns } from './data/one-off-runs.ts';
 export { returnedSources } from './data/plan.ts';
 export { recordMounts, restoreVolumes } from './data/unmounted.ts';
 export { unreadableDatabases } from './data/upgrade.ts';
@@ -30,6 +31,7 @@ export {
   isWrittenByRollback,
   mayHaveChangedData,
   mayNeedCheckpoint,
+  migrationWarningsOf,
   needsCheckpoint,
 } from './rollbacks/way-back.ts';
 export type { RecordOptions, RestoreOptions, StackWriter } from './writer.ts';

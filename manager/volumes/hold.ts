@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import type { Task } from '../../proto/model/index.ts';
 import { operationAdvice } from '../../proto/model/data/operations.ts';
-import { holdsCopy, isBeingRestored, type Restore } from '../../proto/model/backups/restore.ts';
+import { holdsCopy, isBeingRestored, type Restore, type RestoreItem } from '../../proto/model/backups/restore.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { describeData } from './inventory/node-inventory.ts';
@@ -66,7 +66,9 @@ export function explainHold({ operation, id, reason }: Hold): string {
 /** Why no other restore can begin while this one is underway. */
 export function explainTurn({ id, status }: Restore): string {
   const advice = operationAdvice(id, { canCancel: !status.isSwitched });
-  return `${status.subject} is being restored; ${advice}; only one restore runs at a time, in all stacks`;
+  const has = (wanted: RestoreItem['origin']): boolean => status.items.some(({ origin }) => origin === wanted);
+  const verb = has('ORIGIN_UPGRADE') ? 'upgraded' : has('ORIGIN_COPY') ? 'copied' : 'restored';
+  return `${status.subject} is being ${verb}; ${advice}; only one restore, upgrade or copy runs at a time, in all stacks`;
 }
 
 export function requireNoHold(source: string, view: View, ownRestoreId = ''): void {

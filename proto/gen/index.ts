@@ -286,6 +286,7 @@ import type * as NotifyTargetSpec_ from './tallship/v1/NotifyTargetSpec.ts';
 import type * as NotifyTargetStatus_ from './tallship/v1/NotifyTargetStatus.ts';
 import type * as Object_ from './tallship/v1/Object.ts';
 import type * as ObjectList_ from './tallship/v1/ObjectList.ts';
+import type * as OneOffRun_ from './tallship/v1/OneOffRun.ts';
 import type * as OpenProblem_ from './tallship/v1/OpenProblem.ts';
 import type * as Operation_ from './tallship/v1/Operation.ts';
 import type * as OperationList_ from './tallship/v1/OperationList.ts';
@@ -813,6 +814,7 @@ export interface MessageTypes {
   NotifyTargetStatus: { input: NotifyTargetStatus_.NotifyTargetStatusInput; output: NotifyTargetStatus_.NotifyTargetStatus };
   Object: { input: Object_.ObjectInput; output: Object_.Object };
   ObjectList: { input: ObjectList_.ObjectListInput; output: ObjectList_.ObjectList };
+  OneOffRun: { input: OneOffRun_.OneOffRunInput; output: OneOffRun_.OneOffRun };
   OpenProblem: { input: OpenProblem_.OpenProblemInput; output: OpenProblem_.OpenProblem };
   Operation: { input: Operation_.OperationInput; output: Operation_.Operation };
   OperationList: { input: OperationList_.OperationListInput; output: OperationList_.OperationList };

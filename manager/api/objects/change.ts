@@ -1,6 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { noRemainder, recordMounts, type Remainder } from '../../deployments/index.ts';
+import { noRemainder, recordMounts, recordOneOffRuns, type Remainder } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { admitTransaction } from '../admission/transaction-rules.ts';
@@ -44,6 +44,7 @@ export function planChanges(
   const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
   admitTransaction(tx, services, isRollback, remainder);
   recordMounts(tx, services, { isDeployed: requests.some(({ isDeployed }) => isDeployed) });
+  recordOneOffRuns(tx, services);
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

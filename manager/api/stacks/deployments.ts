@@ -29,6 +29,7 @@ import {
   hasMovedData,
   lifecycleSteps,
   needsOwnRevision,
+  migrationWarningsOf,
   ofKind,
   recordInputs,
   copyConflictOf,
@@ -50,6 +51,7 @@ import {
   type Transaction,
   type View,
 } from '../../store/index.ts';
+import { slotThatMounts } from '../../volumes/inventory/spec-mounts.ts';
 import { requireUpgraded } from '../cluster/feature-gate.ts';
 import { refuse } from '../objects/object-change.ts';
 import { refuseImportConflict } from './imports.ts';
@@ -301,13 +303,19 @@ function startRemoval(
 }
 
 function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest, actor: string): void {
-  const { stack, rollbackTo = 0, withData = false, onlySources } = request;
+  const { stack, rollbackTo = 0, withData = false } = request;
   const history = takeOver(tx, raft, stack, { by: `a rollback by ${actor}`, keep: rollbackTo });
   const choice = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
   if ('code' in choice) throw new AppError(choice.code, choice.message);
   const { revision } = choice.target;
   const stored = tx.view.get('REVISION', `${stack}/${revision}`);
   if (stored === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
+  // A volume can also be named as in the Compose file.
+  const sourceOf = (name: string): string =>
+    stored.services.some((spec) => slotThatMounts({ id: '', spec }, `${stack}_${name}`) !== undefined)
+      ? `${stack}_${name}`
+      : name;
+  const onlySources = request.onlySources.map(sourceOf);
   const target = { ...stored, onlySources };
   // Check for an upgrade first, because its refusal has the best advice.
   const versionConflict = versionConflictOf(tx.view, target, withData);
@@ -328,6 +336,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
     stackWriter(raft),
     tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
+  if (!withData) draft.warn(migrationWarningsOf(tx.view, target));
   beginRollback(draft, target, { withData });
   const { status } = draft.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;

@@ -23,6 +23,7 @@ import {
   revisionBeforeFailures,
   revisionsOfCheckpoints,
   updateCheckpoints,
+  updateStack,
   versionConflictOf,
   type RecordOptions,
 } from '../../deployments/index.ts';
@@ -304,6 +305,7 @@ export function dropHistoryOfEmptyStacks(tx: Transaction, changed: readonly Serv
     if (servicesOfStack(tx.view, stack).some(({ id }) => tx.get('SERVICE', id)?.removing === false)) continue;
     for (const record of revisionsOf(tx.view, stack)) tx.remove('REVISION', record.id);
     updateCheckpoints(tx, stack, () => []);
+    updateStack(tx, stack, () => ({ oneOffRuns: [] }));
   }
 }
 

@@ -223,13 +223,15 @@ export function planRollbackData(view: View, target: RollbackTarget, next: reado
   const { stack, summary, services: specs } = target;
   const data = dataOfRevision(view, target);
   if ('obstacle' in data) {
+    if (data.isMisnamed) throw new AppError('failedPrecondition', data.obstacle);
+    const retry = data.isDown ? '; try again once that node is back' : '';
     const ofRest =
       data.rest === undefined
         ? ''
         : `; to restore only the rest, which may not match the data that stays, run \`${rollbackWithData(stack, summary.revision, data.rest)}\``;
     throw new AppError(
       'failedPrecondition',
-      `revision ${summary.revision} of stack ${stack} has no checkpoint that can be restored: ${data.obstacle}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}${ofRest}`,
+      `revision ${summary.revision} of stack ${stack} has no checkpoint that can be restored: ${data.obstacle}${retry}; see \`tsctl stack history ${stack}\` and \`tsctl backup ls\`${undoAdviceFor(view, target)}${ofRest}`,
     );
   }
   const graph = graphOf(view, stack);

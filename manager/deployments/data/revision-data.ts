@@ -75,6 +75,10 @@ interface Refusal {
   readonly isLost?: boolean;
   /** The sources that are left of a checkpoint that has lost a copy. */
   readonly rest?: readonly string[];
+  /** Whether the lost copy is on a node that is down. */
+  readonly isDown?: boolean;
+  /** Whether the checkpoint is not at fault, but the sources that the target names. */
+  readonly isMisnamed?: boolean;
 }
 
 const noneKept = 'no deploy has kept one';
@@ -116,10 +120,15 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
   }
   const lacking = all.find(({ flaw }) => flaw === 'lost' || flaw === 'deleted');
   if (lacking !== undefined && onlySources.length === 0)
-    return { obstacle: `it lacks ${describeCopy(lacking)}: ${lacking.obstacle}`, isLost: true, rest };
+    return {
+      obstacle: `it lacks ${describeCopy(lacking)}: ${lacking.obstacle}`,
+      isLost: true,
+      rest,
+      isDown: lacking.flaw === 'lost' && view.get('NODE', lacking.nodeId)?.status.state === 'DOWN',
+    };
   const unknown = onlySources.find((source) => !rest.includes(source));
   if (unknown !== undefined)
-    return { obstacle: `--only names ${unknown}, but there are only copies of ${rest.join(', ')}` };
+    return { obstacle: `--only names ${unknown}, but there are only copies of ${rest.join(', ')}`, isMisnamed: true };
   const isSaved = (one: Entry): boolean =>
     one.copy !== undefined && (onlySources.length === 0 || onlySources.includes(one.data.source));
   const changed = target.services.flatMap((spec) => {

@@ -11,6 +11,7 @@ import { describeCopy } from '../../volumes/kept/index.ts';
 import { restoredAtMsOf } from '../../volumes/legacy/lineage.ts';
 import { stopOrder, usersOf } from './affected.ts';
 import { hostnameOf, localCopiesOf } from './local-copies.ts';
+import { oneOffWarningsOf } from './one-off-runs.ts';
 import {
   dataOfRevision,
   hasCheckpoint,
@@ -96,7 +97,15 @@ export function warningsOf(view: View, target: Revision, { saved, gaps }: Revisi
         `revision ${target.summary.revision} is not known to work, and may change the data again; it gets a copy of ${copy.form === 'KEPT_UNMOUNTED' ? `${describeCopy({ data })}, whose original is set aside under another name` : `${copy.location}, which is kept`}`,
     );
   return [
-    ...new Set([...left, ...related, ...replaced, ...copied, ...foreign, ...earlierFailureWarnings(view, target)]),
+    ...new Set([
+      ...oneOffWarningsOf(view, target, saved),
+      ...left,
+      ...related,
+      ...replaced,
+      ...copied,
+      ...foreign,
+      ...earlierFailureWarnings(view, target),
+    ]),
   ];
 }
 

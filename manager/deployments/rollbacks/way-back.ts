@@ -19,7 +19,7 @@ import {
 } from '../../../proto/model/services/rollback-hazard.ts';
 import { isRollback } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { graphOf, reachedBy, type View } from '../../store/index.ts';
+import { graphOf, reachedBy, runsOnce, type View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { localCopiesOf } from '../data/local-copies.ts';
 import { rollbackWithData } from '../data/replaced.ts';
@@ -117,6 +117,21 @@ export function warningsOfPlainRollback(view: View, deployment: Deployment, targ
   const undo = rollbackWithData(target.stack, target.summary.revision);
   return [
     `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
+  ];
+}
+
+/** The warning of a user's rollback without data, if a job has had another image since `target`, and a checkpoint can undo that. */
+export function migrationWarningsOf(view: View, target: Revision): string[] {
+  const { stack, summary } = target;
+  const graph = graphOf(view, stack);
+  const job = graph.services.find(
+    (one) =>
+      runsOnce(one.spec, graph) &&
+      hasRunOtherImage(one, view.tasksOfService(one.id), imageIn(target, one.spec.name) ?? noImage),
+  );
+  if (job === undefined || !hasCheckpoint(view, target)) return [];
+  return [
+    `the data stays as job ${job.spec.name} of the later release has left it; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`,
   ];
 }
 

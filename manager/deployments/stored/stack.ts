@@ -10,7 +10,7 @@ import { clusterVersion, type Transaction } from '../../store/index.ts';
 
 type Content = Pick<
   Stack,
-  'variables' | 'envFiles' | 'lockedVariables' | 'externalVolumes' | 'unfinishedClones' | 'checkpoints'
+  'variables' | 'envFiles' | 'lockedVariables' | 'externalVolumes' | 'unfinishedClones' | 'checkpoints' | 'oneOffRuns'
 > & {
   readonly inputs?: Stack['inputs'] | undefined;
   readonly preview?: Stack['preview'] | undefined;
@@ -24,6 +24,7 @@ const empty: Content = {
   externalVolumes: [],
   unfinishedClones: [],
   checkpoints: [],
+  oneOffRuns: [],
   inputs: undefined,
   preview: undefined,
   variablesExpireAtMs: undefined,
@@ -52,6 +53,7 @@ export function updateStack(tx: Transaction, id: string, change: (current: Conte
     externalVolumes,
     unfinishedClones,
     checkpoints,
+    oneOffRuns: stored?.oneOffRuns ?? [],
     inputs,
     preview,
     variablesExpireAtMs: stored?.variablesExpireAtMs,

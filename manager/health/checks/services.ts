@@ -181,7 +181,9 @@ function lastResult(view: View, stack: string): Deployment | undefined {
 /** The entry of a failed deployment, without the remedies of its fault. */
 function entryOf(deployment: Deployment, cause: string): Description {
   const { stack } = deployment.status;
-  const remedy = suggest('stack history', '--no-trunc', stack);
+  // The history has nothing of a deployment that failed before it changed a service.
+  const remedy =
+    deployment.recorded === '' ? suggest('stack status', stack) : suggest('stack history', '--no-trunc', stack);
   const { title } = describeOutcome(deployment);
   return { object: stack, title, cause, remedy, stack, sinceMs: deployment.updatedAtMs };
 }
@@ -242,8 +244,8 @@ function changedBlamedServices(view: View, last: Deployment): Service[] | undefi
 function hasCaughtUp(view: View, service: Service, deployment: Deployment): boolean {
   const { hadMoreSteps, version, updatedAtMs } = deployment;
   const { specVersion, update, spec } = service;
-  // A new service has no update that could complete.
-  if (update.state === 'UPDATE_NONE') return specVersion <= version && isVerifiedLate(view, deployment);
+  // A service that is new, or that only lacked a replica, has no update that could complete.
+  if (isVerifiedLate(view, deployment)) return specVersion <= version;
   // An automatic rollback follows a failed release, which stays a problem even if the rollback completes.
   if (hadMoreSteps === undefined || isAutomaticRollback(deployment) || isJob(spec.mode)) return false;
   // A rollback has no `succeeded`, and can complete without a working task.

@@ -13,6 +13,7 @@ import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stac
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
+  checkpointLossOf,
   dataChanger,
   isVerifiedLate,
   isWrittenByRollback,
@@ -65,12 +66,22 @@ function ofRelease(fault: Fault, present: Present): Advice[] {
     return [{ remedy: suggest('stack wait', stack), wait: 'a later deploy or rollback is running' }];
   if (isVerifiedLate(view, deployment)) return [];
   const evidence = evidenceOfDeployment(fault, view, deployment);
-  const back = ofDeployment(fault, { ...present, deployment }, evidence.remedy);
+  const back = withLoss(view, deployment, ofDeployment(fault, { ...present, deployment }, evidence.remedy));
   const labels = blamedSpecs(view, deployment).flatMap((spec) => labelAdvice(view, spec) ?? []);
   // Several services may lack the same label.
   const isNew = (one: Advice): boolean =>
     [...back, ...labels].find(({ remedy }) => isEqual(remedy, one.remedy)) === one;
   return [...withEvidence([...back, ...labels.filter(isNew)], evidence), ...ofContinuingUpdates(view, deployment)];
+}
+
+/** Says in the first remedy why there is no rollback with data, if the way back has lost its checkpoint. */
+function withLoss(view: View, deployment: Deployment, [first, ...others]: readonly Advice[]): Advice[] {
+  if (first === undefined) return [];
+  const target = view.get('REVISION', `${deployment.status.stack}/${outcomeOf(deployment)?.wayBack?.revision}`);
+  const loss = target && checkpointLossOf(view, target);
+  if (target === undefined || loss === undefined || isFailedRollback(deployment)) return [first, ...others];
+  const hints = [`the checkpoint of revision ${target.summary.revision} cannot be restored: ${loss}`, first.hint];
+  return [{ ...first, hint: hints.filter(Boolean).join('; ') }, ...others];
 }
 
 function blamedSpecs(view: View, { blamedServices }: Deployment): Service['spec'][] {

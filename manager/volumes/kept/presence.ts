@@ -32,7 +32,8 @@ export function explainLoss(view: View, copy: Kept): string | undefined {
   if (node === undefined) return `the node that had ${describeCopy({ data })} has left the cluster`;
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
-  if (form === 'KEPT_CHECKPOINT' && !listsCheckpoint(node, location)) return `${hostname} has deleted it`;
+  if (form === 'KEPT_CHECKPOINT' && !listsCheckpoint(node, location))
+    return `${hostname} has deleted it, as it does when it needs the space`;
   if (leftBehindOn(view, node, data.source))
     return `it is on ${hostname}, and the task has moved to another node without ${describeCopy({ data })}`;
   const volume = view.get('VOLUME', data.source);
@@ -45,10 +46,13 @@ export function explainLoss(view: View, copy: Kept): string | undefined {
   return `it is on ${hostname}, from where ${describeCopy({ data })} has moved; ${advice}`;
 }
 
-/** Warns of the checkpoints that stay on a node if a volume or directory leaves it. Only a snapshot follows its volume. */
+/**
+ * Warns of the checkpoints that stay on a node if a volume or directory leaves it. Those include the data that a rollback has set aside for
+ * its undo. Only a snapshot follows its volume.
+ */
 export function strandingWarning(view: View, nodeId: string, source: string): string | undefined {
   const copies = recordsOf(view, source)
-    .filter(({ form, isReplicated, revision }) => form === 'KEPT_CHECKPOINT' && !isReplicated && revision !== undefined)
+    .filter(({ form, isReplicated, revision }) => form !== 'KEPT_UNMOUNTED' && !isReplicated && revision !== undefined)
     .filter((copy) => holderOf(view, copy) === nodeId && explainLoss(view, copy) === undefined);
   const [first] = copies;
   if (first === undefined) return undefined;

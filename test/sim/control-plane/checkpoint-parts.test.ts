@@ -30,7 +30,10 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     it(`changes nothing if the copy of ${lost} is lost, and names the command for the rest`, async (t) => {
       const shop = await afterSecondRelease(t);
       await loseCopy(shop, lost);
-      assert.match(await shop.run('stack history'), /^1 .* unavailable: it lacks .*: node1 has deleted it$/m);
+      assert.match(
+        await shop.run('stack history'),
+        /^1 .* unavailable: it lacks .*: node1 has deleted it, .* needs the space$/m,
+      );
       const said = await shop.run('stack rollback --with-data --force', { code: 1 });
       assert.match(said, new RegExp(`it lacks \\w+ ${lost}: node1 has deleted it`));
       assert.deepEqual([schemasOf(shop), new Set(shop.images())], [['a b', 'a b', 'a b'], new Set(['tolerant:2'])]);
@@ -102,6 +105,12 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     assert.deepEqual(schemasOf(shop), ['a b c', 'a b', 'a b']);
   });
 
+  it("takes a volume's name in the Compose file for --only", async (t) => {
+    const shop = await afterSecondRelease(t);
+    await shop.run('stack rollback --with-data --only files');
+    assert.deepEqual(schemasOf(shop), ['a b', 'a', 'a b']);
+  });
+
   it('leaves the set-aside data that --only does not name for a later rollback', async (t) => {
     const shop = await afterSecondRelease(t);
     await shop.run('stack rollback --with-data shop 1');
@@ -119,7 +128,7 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     for (const source of ['shop_data', 'typo'])
       assert.match(
         await shop.run(`stack rollback --with-data shop 1 --only shop_files --only ${source}`, { code: 1 }),
-        new RegExp(`--only names ${source}, but there are only copies of .*shop_files`),
+        new RegExp(`tsctl: --only names ${source}, but there are only copies of .*shop_files`),
       );
     assert.match(await shop.run('stack rollback --only shop_files', { code: 2 }), /--only needs --with-data/);
     await shop.sim.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 6 }));

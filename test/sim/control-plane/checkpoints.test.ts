@@ -474,7 +474,7 @@ describe('a checkpoint', { concurrency: 4 }, () => {
     await shop.deploy(app('app:2'));
     shop.host.inAgent(({ volumes }) => volumes.checkpoints.remove(shop.copies()[0] ?? ''));
     await shop.sim.clock.advance(3000);
-    assert.match(await shop.run('stack history'), /^1 .* unavailable: node1 has deleted it$/m);
+    assert.match(await shop.run('stack history'), /^1 .* unavailable: node1 has deleted it, .* needs the space$/m);
     assert.match(await shop.run('stack rollback --with-data', { code: 1 }), /node1 has deleted it/);
   });
 

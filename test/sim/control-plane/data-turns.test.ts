@@ -120,6 +120,10 @@ describe("an upgrade and another stack's rollback with data", { concurrency: 4 }
       await sim.clock.advance(90_000);
       assert.deepEqual([tasksOf(cluster, first).length, tasksOf(cluster, second)], [tasksOfFirst, before]);
       assert.match(lastOf(cluster, second).progress[0]?.summary ?? '', /waiting for its turn/);
+      assert.match(
+        lastOf(cluster, second).progress[0]?.warning ?? '',
+        first === 'blog' ? /being upgraded/ : /being restored/,
+      );
 
       release();
       const waiting = new Stack(sim);

@@ -6,6 +6,7 @@ import type { PreviewInput as _tallship_v1_PreviewInput, Preview as _tallship_v1
 import type { UnfinishedCloneInput as _tallship_v1_UnfinishedCloneInput, UnfinishedClone as _tallship_v1_UnfinishedClone } from '../../tallship/v1/UnfinishedClone.ts';
 import type { StoredEnvFileInput as _tallship_v1_StoredEnvFileInput, StoredEnvFile as _tallship_v1_StoredEnvFile } from '../../tallship/v1/StoredEnvFile.ts';
 import type { CheckpointInput as _tallship_v1_CheckpointInput, Checkpoint as _tallship_v1_Checkpoint } from '../../tallship/v1/Checkpoint.ts';
+import type { OneOffRunInput as _tallship_v1_OneOffRunInput, OneOffRun as _tallship_v1_OneOffRun } from '../../tallship/v1/OneOffRun.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -44,6 +45,10 @@ export interface StackInput {
    * When the variables are removed. Present only if they belong to a preview that does not exist.
    */
   'variablesExpireAtMs'?: (number | string | Long);
+  /**
+   * For each stored revision, the first one-off command that ran an image which the revision does not have.
+   */
+  'oneOffRuns'?: (_tallship_v1_OneOffRunInput)[];
 }
 
 /**
@@ -82,4 +87,8 @@ export interface Stack {
    * When the variables are removed. Present only if they belong to a preview that does not exist.
    */
   'variablesExpireAtMs'?: (number);
+  /**
+   * For each stored revision, the first one-off command that ran an image which the revision does not have.
+   */
+  'oneOffRuns': (_tallship_v1_OneOffRun)[];
 }

@@ -1,0 +1,111 @@
+/** What commands and the status say of a rollback, and of the data that it leaves. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { test, type TestContext } from 'node:test';
+import { on } from './compose.ts';
+import { Installation } from './installation.ts';
+
+function shop(release: number): object {
+  const completed = { migrate: { condition: 'service_completed_successfully' } };
+  return {
+    services: {
+      db: { image: 'db', volumes: ['data:/data'] },
+      migrate: { image: `migrate:${release}`, depends_on: ['db'] },
+      web: { image: `web:${release}`, depends_on: completed },
+    },
+    volumes: { data: {} },
+  };
+}
+
+/** The database is on node2. The image `web:3` crashes. */
+async function start(t: TestContext): Promise<Installation> {
+  const cluster = await Installation.start(t);
+  for (const release of [1, 2, 3]) cluster.programs.set(`migrate:${release}`, { step: (run) => run.exit(0) });
+  cluster.programs.set('web:3', { step: (run) => run.exit(1) });
+  await cluster.tsctl('node update --availability pause node1');
+  await cluster.deploy(shop(1));
+  await cluster.tsctl('node update --availability active node1');
+  cluster.host(2).disk.rows.set('shop_data', ['a']);
+  await cluster.wait(6000);
+  return cluster;
+}
+
+async function said(cluster: Installation, line: string, code = 0): Promise<string> {
+  const typed = await cluster.type(`tsctl ${line}`, '');
+  assert.equal(typed.code, code, typed.stderr);
+  return typed.stdout + typed.stderr;
+}
+
+for (const release of [1, 2])
+  test(`a rollback ${release === 1 ? "ignores a one-off command with its revision's image" : 'names a migration that ran before its deploy'}`, async (t) => {
+    const cluster = await start(t);
+    await writeFile(`${cluster.directory}/compose.yaml`, JSON.stringify(shop(release)));
+    await said(cluster, 'stack run --detach --pull missing -p shop migrate');
+    await cluster.wait(10_000);
+    await cluster.deploy(shop(2));
+    const text = await said(cluster, 'stack rollback --with-data shop 1');
+    assert.equal(/one-off command of service shop_migrate ran another image/.test(text), release === 2, text);
+  });
+
+test('a plain rollback after a migration names the command that restores the data', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy(shop(2));
+  cluster.host(2).disk.rows.set('shop_data', ['migrated']);
+  const text = await said(cluster, 'stack rollback shop 1');
+  await said(cluster, /the data stays as job shop_migrate .* run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text));
+  assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a']);
+});
+
+test("a move says that it strands a rollback's undo", async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy(shop(2));
+  await said(cluster, 'stack rollback --with-data shop 1');
+  await cluster.wait(6000);
+  assert.match(await said(cluster, 'volume move shop_data node1'), /leaves its checkpoint .*revision 1 .*revision 2 /);
+});
+
+test('the status says that a failed deploy has lost its checkpoint', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy(shop(3), { code: 1 });
+  cluster.host(2).inAgent(async ({ volumes: { checkpoints } }) => {
+    for (const name of checkpoints.list()) await checkpoints.remove(name);
+  });
+  await cluster.eventually(async () =>
+    assert.match(await said(cluster, 'status', 1), /checkpoint of revision 1 cannot be restored: node2 has deleted it/),
+  );
+});
+
+test('a rollback with data advises waiting for a node that is down', async (t) => {
+  const cluster = await Installation.start(t);
+  const file = (tag: number): object => ({
+    services: {
+      db: { image: `db:${tag}`, volumes: ['data:/data'], deploy: on('node2') },
+      web: { image: `web:${tag}`, volumes: ['files:/files'], deploy: on('node1') },
+    },
+    volumes: { data: {}, files: {} },
+  });
+  await cluster.deploy(file(1));
+  cluster.host(2).disk.rows.set('shop_data', ['a']);
+  cluster.host(1).disk.rows.set('shop_files', ['a']);
+  await cluster.wait(6000);
+  await cluster.deploy(file(2));
+  cluster.server(2).ingress.powerOff();
+  await cluster.wait(60_000);
+  assert.match(await said(cluster, 'stack rollback --with-data shop 1', 1), /node2 is down; try again once/);
+});
+
+test('a rollback that only lacked a node is no problem once its last replica runs', async (t) => {
+  const cluster = await Installation.start(t);
+  const file = (replicas: number): object => ({
+    services: { web: { image: 'web', deploy: { replicas, placement: { max_replicas_per_node: 1 } } } },
+  });
+  await cluster.deploy(file(2));
+  await cluster.deploy(file(1));
+  await cluster.wait(10_000);
+  const [free] = [1, 2].filter((number) => cluster.host(number).running().length === 0);
+  await cluster.tsctl(`node update --availability pause node${free}`);
+  await said(cluster, 'stack rollback --timeout 20s shop 1', 7);
+  await cluster.eventually(async () => assert.match(await said(cluster, 'status', 1), /rollback of stack shop failed/));
+  await cluster.tsctl(`node update --availability active node${free}`);
+  await cluster.eventually(async () => void (await said(cluster, 'status')));
+});
