@@ -310,12 +310,10 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   const { revision } = choice.target;
   const stored = tx.view.get('REVISION', `${stack}/${revision}`);
   if (stored === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
-  // A volume can also be named as in the Compose file.
-  const sourceOf = (name: string): string =>
-    stored.services.some((spec) => slotThatMounts({ id: '', spec }, `${stack}_${name}`) !== undefined)
-      ? `${stack}_${name}`
-      : name;
-  const onlySources = request.onlySources.map(sourceOf);
+  const isMounted = (name: string): boolean =>
+    stored.services.some((spec) => slotThatMounts({ id: '', spec }, name) !== undefined);
+  // A volume can also be named as in the Compose file, unless another one has exactly that name.
+  const onlySources = request.onlySources.map((name) => [name, `${stack}_${name}`].find(isMounted) ?? name);
   const target = { ...stored, onlySources };
   // Check for an upgrade first, because its refusal has the best advice.
   const versionConflict = versionConflictOf(tx.view, target, withData);

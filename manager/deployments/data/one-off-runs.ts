@@ -18,7 +18,7 @@ export function recordOneOffRuns(tx: Transaction, changed: readonly Service[]): 
     if (revision === undefined || !isOther) continue;
     updateStack(tx, stack, ({ oneOffRuns }) => {
       const kept = oneOffRuns.filter((one) => one.revision >= (numbers[0] ?? 0));
-      const isFirst = kept.every((one) => one.revision !== revision);
+      const isFirst = kept.every((one) => one.revision !== revision || one.service !== service);
       return { oneOffRuns: isFirst ? [...kept, { revision, service, atMs: Math.floor(tx.nowMs) }] : kept };
     });
   }
@@ -26,13 +26,11 @@ export function recordOneOffRuns(tx: Transaction, changed: readonly Service[]): 
 
 /** Says so if such a command has run between the start of a revision and the copies of its data. */
 export function oneOffWarningsOf(view: View, { stack, summary }: Revision, saved: readonly Saved[]): string[] {
-  const run = view
-    .get('STACK', stack)
-    ?.oneOffRuns.find(
-      ({ revision, atMs }) => revision >= summary.revision && saved.some(({ copy }) => atMs < copy.keptAtMs),
-    );
-  if (run === undefined) return [];
-  return [
-    `a one-off command of service ${run.service} ran another image than that of revision ${summary.revision} before the checkpoint was taken, so the rollback does not undo its changes, such as a migration`,
-  ];
+  const runs = (view.get('STACK', stack)?.oneOffRuns ?? []).filter(
+    ({ revision, atMs }) => revision >= summary.revision && saved.some(({ copy }) => atMs < copy.keptAtMs),
+  );
+  return [...new Set(runs.map(({ service }) => service))].map(
+    (service) =>
+      `a one-off command of service ${service} ran another image than that of revision ${summary.revision} before the checkpoint was taken, so the rollback does not undo its changes, such as a migration`,
+  );
 }

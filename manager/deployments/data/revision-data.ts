@@ -114,9 +114,11 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
   if (own.some(({ flaw }) => flaw === 'later')) return { obstacle: noneKept };
   if (own.every(({ copy, flaw }) => copy === undefined && flaw === undefined)) return { obstacle: earliest.obstacle };
   const rest = [...new Set(all.flatMap(({ data, copy }) => (copy === undefined ? [] : data.source)))];
+  const isDown = (one: Entry | undefined): boolean =>
+    one?.flaw === 'lost' && view.get('NODE', one.nodeId)?.status.state === 'DOWN';
   if (rest.length === 0) {
     const lost = own.find(({ flaw }) => flaw === 'lost');
-    return { obstacle: (lost ?? earliest).obstacle, isLost: lost !== undefined };
+    return { obstacle: (lost ?? earliest).obstacle, isLost: lost !== undefined, isDown: isDown(lost) };
   }
   const lacking = all.find(({ flaw }) => flaw === 'lost' || flaw === 'deleted');
   if (lacking !== undefined && onlySources.length === 0)
@@ -124,7 +126,7 @@ export function dataOfRevision(view: View, target: RollbackTarget): RevisionData
       obstacle: `it lacks ${describeCopy(lacking)}: ${lacking.obstacle}`,
       isLost: true,
       rest,
-      isDown: lacking.flaw === 'lost' && view.get('NODE', lacking.nodeId)?.status.state === 'DOWN',
+      isDown: isDown(lacking),
     };
   const unknown = onlySources.find((source) => !rest.includes(source));
   if (unknown !== undefined)

@@ -22,6 +22,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { graphOf, reachedBy, runsOnce, type View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { localCopiesOf } from '../data/local-copies.ts';
+import { oneOffWarningsOf } from '../data/one-off-runs.ts';
 import { rollbackWithData } from '../data/replaced.ts';
 import { dataOfRevision, hasCheckpoint } from '../data/revision-data.ts';
 import { lastWorkingOf } from '../stored/stored-stack.ts';
@@ -129,7 +130,10 @@ export function migrationWarningsOf(view: View, target: Revision): string[] {
       runsOnce(one.spec, graph) &&
       hasRunOtherImage(one, view.tasksOfService(one.id), imageIn(target, one.spec.name) ?? noImage),
   );
-  if (job === undefined || !hasCheckpoint(view, target)) return [];
+  if (job === undefined) return [];
+  const data = dataOfRevision(view, target);
+  // Do not advise a checkpoint that may have the migration too.
+  if (!('saved' in data) || oneOffWarningsOf(view, target, data.saved).length > 0) return [];
   return [
     `the data stays as job ${job.spec.name} of the later release has left it; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`,
   ];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { advised, start, type CheckpointCluster } from './checkpoint-cluster.ts';
+import { advised, start, CheckpointCluster } from './checkpoint-cluster.ts';
 
 const sources = ['shop_data', 'shop_files', '/srv/wal'];
 const schemasOf = (shop: CheckpointCluster): string[] => sources.map((source) => shop.read(source));
@@ -109,6 +109,20 @@ describe('a rollback with data', { concurrency: 4 }, () => {
     const shop = await afterSecondRelease(t);
     await shop.run('stack rollback --with-data --only files');
     assert.deepEqual(schemasOf(shop), ['a b', 'a', 'a b']);
+  });
+
+  it('prefers the volume that has exactly the name that --only gives', async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    const deploy = async (tag: number): Promise<void> => {
+      const services = { web: { image: `tolerant:${tag}`, volumes: ['files:/a', 'other:/b'] } };
+      const file = { services, volumes: { files: {}, other: { name: 'files' } } };
+      await shop.run('stack deploy --no-resolve-image', { file });
+      for (const source of ['files', 'shop_files']) shop.write(source, String(tag));
+      await shop.sim.clock.advance(6000);
+    };
+    for (const tag of [1, 2]) await deploy(tag);
+    await shop.run('stack rollback --with-data --only files');
+    assert.deepEqual([shop.read('files'), shop.read('shop_files')], ['1', '1 2']);
   });
 
   it('leaves the set-aside data that --only does not name for a later rollback', async (t) => {

@@ -107,5 +107,5 @@ test('a rollback that only lacked a node is no problem once its last replica run
   await said(cluster, 'stack rollback --timeout 20s shop 1', 7);
   await cluster.eventually(async () => assert.match(await said(cluster, 'status', 1), /rollback of stack shop failed/));
   await cluster.tsctl(`node update --availability active node${free}`);
-  await cluster.eventually(async () => void (await said(cluster, 'status')));
+  await cluster.eventually(async () => assert.doesNotMatch(await said(cluster, 'status'), /rollback/));
 });

@@ -46,7 +46,7 @@ export interface StackInput {
    */
   'variablesExpireAtMs'?: (number | string | Long);
   /**
-   * For each stored revision, the first one-off command that ran an image which the revision does not have.
+   * For each stored revision and each service, the first one-off command that ran an image which the revision does not have.
    */
   'oneOffRuns'?: (_tallship_v1_OneOffRunInput)[];
 }
@@ -88,7 +88,7 @@ export interface Stack {
    */
   'variablesExpireAtMs'?: (number);
   /**
-   * For each stored revision, the first one-off command that ran an image which the revision does not have.
+   * For each stored revision and each service, the first one-off command that ran an image which the revision does not have.
    */
   'oneOffRuns': (_tallship_v1_OneOffRun)[];
 }
