@@ -112,8 +112,8 @@ function checkPromise(played: Played, act: Act, tally: Tally): void {
     const mayWithdraw = hasFault || rivalsOn(played, act, hostname).length > 0;
     if (offer?.checkpoint.parts.some((part) => part.subject === subject)) tally.add('promises kept');
     else if (names(text, gaps, subject) && mayWithdraw) tally.add('promises withdrawn by the deploy');
-    else if (evicted.some((one) => serviceOf(one.data) === serviceOf(data)))
-      tally.add('promised copies evicted at once');
+    // A checkpoint that has lost one copy is absent as a whole.
+    else if (evicted.some((one) => stackOf(one.data) === stack)) tally.add('promised copies evicted at once');
     else throw new Violation('a promised checkpoint exists', `${subject} has none after "${line}":\n${text}`);
   }
 }

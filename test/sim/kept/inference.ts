@@ -13,17 +13,21 @@ import { Violation } from '../violation.ts';
 export function withoutRecords(view: View): View {
   return previewTransaction(view, (tx) => {
     for (const { id } of view.list('KEPT_COPY')) tx.remove('KEPT_COPY', id);
-    for (const { lineage: _, ...revision } of view.list('REVISION')) tx.update('REVISION', revision);
-    for (const { id, checkpoints } of view.list('STACK'))
-      tx.patch('STACK', id, { checkpoints: checkpoints.map(withoutIds) });
+    for (const { id, checkpoints } of view.list('STACK')) {
+      const history = view.lookup('REVISION', 'stack', id);
+      // The lineage can be inferred only from a history without gaps.
+      const isWhole = history.every(({ summary }, at) => summary.revision === (history[0]?.summary.revision ?? 0) + at);
+      for (const { lineage: _, ...revision } of isWhole ? history : []) tx.update('REVISION', revision);
+      tx.patch('STACK', id, { checkpoints: checkpoints.map((one) => withoutIds(one, isWhole)) });
+    }
   });
 }
 
-function withoutIds(checkpoint: Checkpoint): Checkpoint {
+function withoutIds(checkpoint: Checkpoint, dropsLineage: boolean): Checkpoint {
   const { operationId: _, ...record } = checkpoint;
   const items = record.items.map((item) => {
-    const { copyId: _id, firstRevision: _first, restoredAtMs: _restored, ...rest } = item;
-    return rest;
+    const { copyId: _id, restoredAtMs: _restored, firstRevision, ...rest } = item;
+    return dropsLineage || firstRevision === undefined ? rest : { ...rest, firstRevision };
   });
   return { ...record, items };
 }
