@@ -24,6 +24,7 @@ export {
   splitDevice,
   unlinkNow,
   writeFileAtomic,
+  writeJsonWithSpare,
   writeSmallFile,
   writeFully,
   writeToFifo,

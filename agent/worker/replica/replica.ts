@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { fsyncPath, hasErrorCode, parseJsonIfValid, writeFileAtomic, type Subvolume } from '../../host/index.ts';
+import { fsyncPath, hasErrorCode, parseJsonIfValid, writeJsonWithSpare, type Subvolume } from '../../host/index.ts';
 import type { Container, Runtime } from '../../runtime/index.ts';
 import type { Pool, VolumeStore } from '../../volume/index.ts';
 
@@ -186,7 +186,7 @@ export class Replica {
     const directory = dirname(this.#file);
     const isNew = !driver.exists(directory);
     driver.create(directory, 0o700);
-    await writeFileAtomic(this.#file, JSON.stringify({ ...this.record, ...changes }));
+    await writeJsonWithSpare(this.#file, { ...this.record, ...changes });
     if (isNew) for (const path of [dirname(directory), this.#options.stateDirectory]) await fsyncPath(path);
   }
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
@@ -24,6 +24,12 @@ async function openPair(t: TestContext, type = 'ext4'): Promise<[TestNode, TestN
   owner.sh(`${awkwardFiles}; head -c 4M /dev/urandom >big`);
   await owner.snapshot('s1');
   return [owner, standby];
+}
+
+function fill(directory: string): void {
+  for (const size of ['1M', '1k'])
+    spawnSync('dd', ['if=/dev/zero', `of=${directory}/fill`, `bs=${size}`, 'oflag=append', 'conv=notrunc']);
+  assert.throws(() => writeFileSync(join(directory, 'probe'), 'x'.repeat(4096)), /ENOSPC/);
 }
 
 async function streamOf(node: TestNode, snapshot: string): Promise<Buffer> {
@@ -206,6 +212,28 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await stalled;
     assert.deepEqual([b.sh('cat row'), b.sh('cat row', 'data-kept')], ['one\n', 'unrelated\n']);
     assert.deepEqual((await b.state())?.snapshots, ['s1']);
+  });
+
+  test("snapshots are taken, received and pruned while the hosts' disks are full", { skip }, async (t) => {
+    const [a, b] = await openPair(t);
+    await a.send(b, 's1');
+    for (const [last, id] of [
+      ['s1', 's2'],
+      ['s2', 's3'],
+      ['s3', 's4'],
+    ] as const) {
+      for (const { stateDirectory } of [a, b]) fill(stateDirectory);
+      a.sh(`echo ${id} >row`);
+      assert.equal(await a.snapshot(id), id);
+      await a.send(b, id, last);
+      for (const node of [a, b]) {
+        await node.run({ type: 'prune', volume: data, keep: [id] });
+        assert.deepEqual((await node.state())?.snapshots, [id]);
+      }
+    }
+    for (const { stateDirectory } of [a, b]) rmSync(join(stateDirectory, 'fill'));
+    await b.run({ type: 'activate', ...role(2, 's4') });
+    assert.equal(b.sh('cat row'), 's4\n');
   });
 
   test('a standby that cannot read its record or mount its pool says so, and keeps its copy', { skip }, async (t) => {
