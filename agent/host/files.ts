@@ -226,22 +226,24 @@ export function writeFileAtomic(path: string, data: string | Uint8Array, mode = 
 
 /**
  * Like `writeFileAtomic`, for a JSON file that fits in one block and must also change on a full disk. A spare file holds a block for that,
- * which is overwritten in place. Calls for one path must not overlap.
+ * which is overwritten in place. That does not help on a file system that copies on write.
  */
-export async function writeJsonWithSpare(path: string, value: unknown): Promise<void> {
+export function writeJsonWithSpare(path: string, value: unknown): Promise<void> {
   const [spare, text] = [`${path}.spare`, JSON.stringify(value)];
-  const spareLength = readTextIfReadable(spare)?.length ?? 0;
-  try {
-    if (spareLength === 0) writeFileSync(spare, text, { mode: 0o600 });
-    await writeFileAtomic(path, text);
-  } catch (error) {
-    if (!hasErrorCode(error, 'ENOSPC') || spareLength === 0) throw error;
-    // Until the last exchange is on disk, a power failure could make the spare the file again.
-    await fsyncPath(dirname(path));
-    await writeSmallFile(spare, text.padEnd(spareLength), { flag: 'r+', flush: true });
-    if (!exchangePaths(spare, path)) throw error;
-    await fsyncPath(dirname(path));
-  }
+  return writing.run(path, async () => {
+    const spareLength = readTextIfReadable(spare)?.length ?? 0;
+    try {
+      if (spareLength === 0) writeFileSync(spare, text, { mode: 0o600 });
+      await replaceDurably(path, text, 0o600);
+    } catch (error) {
+      if (!hasErrorCode(error, 'ENOSPC') || spareLength === 0) throw error;
+      // Until the last exchange is on disk, a power failure could make the spare the file again.
+      await fsyncPath(dirname(path));
+      await writeSmallFile(spare, text.padEnd(spareLength), { flag: 'r+', flush: true });
+      if (!exchangePaths(spare, path)) throw error;
+      await fsyncPath(dirname(path));
+    }
+  });
 }
 
 async function replaceDurably(path: string, data: string | Uint8Array, mode: number): Promise<void> {

@@ -132,11 +132,11 @@ export function migrationWarningsOf(view: View, target: Revision): string[] {
   );
   if (job === undefined) return [];
   const data = dataOfRevision(view, target);
+  if (!('saved' in data)) return [];
+  const advice = `; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`;
   // Do not advise a checkpoint that may have the migration too.
-  if (!('saved' in data) || oneOffWarningsOf(view, target, data.saved).length > 0) return [];
-  return [
-    `the data stays as job ${job.spec.name} of the later release has left it; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`,
-  ];
+  const mayLackEffect = oneOffWarningsOf(view, target, data.saved).length > 0;
+  return [`the data stays as job ${job.spec.name} of the later release has left it${mayLackEffect ? '' : advice}`];
 }
 
 /** The names of the databases on whose files a rollback to `working` would start an earlier image. */

@@ -43,6 +43,9 @@ for (const release of [1, 2])
     await said(cluster, 'stack run --detach --pull missing -p shop migrate');
     await cluster.wait(10_000);
     await cluster.deploy(shop(2));
+    const plain = await said(cluster, 'stack rollback shop 1');
+    assert.match(plain, /the data stays as job shop_migrate/);
+    assert.equal(plain.includes('--with-data'), release === 1, plain);
     const text = await said(cluster, 'stack rollback --with-data shop 1');
     assert.equal(/one-off command of service shop_migrate ran another image/.test(text), release === 2, text);
   });
