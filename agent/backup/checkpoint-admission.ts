@@ -19,7 +19,7 @@ import { toAppError } from '../../proto/rpc/error.ts';
 import { isSameFileSystem, withData, type FileSystem } from '../volume/index.ts';
 import { margins, minimumOf } from '../worker/disk/space.ts';
 import { groupByWriters, type CaptureParts } from './capture.ts';
-import { spaceToCopy } from './restore/local-copy.ts';
+import { isStagedAsSnapshot, spaceToCopy } from './restore/local-copy.ts';
 
 export type CopyStep = Exclude<CheckpointStep, { type: 'discard' | 'unguard' }>;
 
@@ -109,10 +109,10 @@ function groupsOf(parts: CaptureParts, step: CopyStep): Group[] {
 async function spaceToStage(parts: CaptureParts, { staged = [] }: CopyStep, signal: AbortSignal): Promise<DiskUsage> {
   const { volumes } = parts;
   const store = volumes.driver.spaceOf(storeOf(parts));
-  const own = staged.filter(({ data: { source }, from }) =>
-    isBindSource(source)
-      ? isSameFileSystem(volumes.driver.spaceOf(source), store)
-      : isBindSource(from) || !volumes.isPooled(from),
+  const own = staged.filter((item) =>
+    isBindSource(item.data.source)
+      ? isSameFileSystem(volumes.driver.spaceOf(item.data.source), store)
+      : !isStagedAsSnapshot(parts, item),
   );
   // Ignore data that cannot be measured, because the restore reports that before any service stops.
   const sizes = own.map((item) => spaceToCopy(parts, { item }, signal).catch(() => noUsage));

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import type { DiskUsage } from '../../../proto/base/free-space.ts';
 import { defaultFreezeTimeoutMs } from '../../../proto/model/backups/backup-labels.ts';
-import type { ItemReference } from '../../../proto/model/backups/restore.ts';
+import { isCloned, type ItemReference } from '../../../proto/model/backups/restore.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import { LeadsOutError, withData, type OpenData, type StorageDriver } from '../../volume/index.ts';
@@ -61,6 +61,12 @@ export async function copyOrigin(
 export async function dropRestoreEntries(driver: StorageDriver, path: string): Promise<void> {
   const names = driver.contentOf(path) === 'filled' ? driver.list(path).filter((name) => restoreEntry.test(name)) : [];
   if (names.length > 0) await driver.remove(...names.map((name) => join(path, name)));
+}
+
+/** Whether a volume is made from a snapshot in the pool. An upgrade's dump is loaded outside the pool, even if its volume is replicated. */
+export function isStagedAsSnapshot({ volumes }: CaptureParts, item: ItemReference['item']): boolean {
+  const { from, fromSubpath = '' } = item;
+  return isCloned(item) && fromSubpath === '' && !isBindSource(from) && volumes.isPooled(from);
 }
 
 /** What an item that is made from live data needs in its place. */

@@ -1,10 +1,9 @@
 /** Secures what a restore will need on this node's disk: the checkpoints that it reads, and the space for a copy of live data. */
 import { sumOfUsage, type DiskUsage } from '../../../proto/base/free-space.ts';
 import type { ItemReference } from '../../../proto/model/backups/restore.ts';
-import { isBindSource } from '../../../proto/model/index.ts';
 import { minimumOf } from '../../worker/disk/space.ts';
 import type { CaptureParts } from '../capture.ts';
-import { spaceToCopy } from './local-copy.ts';
+import { isStagedAsSnapshot, spaceToCopy } from './local-copy.ts';
 import { keyOf, type Place } from './place.ts';
 
 interface Claim extends DiskUsage {
@@ -32,10 +31,8 @@ export class StagingRoom {
   /** Makes room for the item in its cleared place, or throws. */
   async claim(reference: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
     const { volumes, disk } = this.#parts;
-    const { from, fromSubpath = '' } = reference.item;
     this.endClaim(reference);
-    const isSnapshot = place.entry !== undefined && fromSubpath === '' && !isBindSource(from) && volumes.isPooled(from);
-    if (isSnapshot) return volumes.pool?.reserve(0);
+    if (place.entry !== undefined && isStagedAsSnapshot(this.#parts, reference.item)) return volumes.pool?.reserve(0);
     const space = volumes.driver.spaceOf(place.staging);
     if (space === undefined) return;
     const own = {

@@ -5,6 +5,7 @@ import { historyOf } from '../../../manager/api/stacks/stack-history.ts';
 import { previewTransaction, type View } from '../../../manager/store/index.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
+import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
@@ -15,12 +16,21 @@ export function withoutRecords(view: View): View {
     for (const { id } of view.list('KEPT_COPY')) tx.remove('KEPT_COPY', id);
     for (const { id, checkpoints } of view.list('STACK')) {
       const history = view.lookup('REVISION', 'stack', id);
-      // The lineage can be inferred only from a history without gaps.
-      const isWhole = history.every(({ summary }, at) => summary.revision === (history[0]?.summary.revision ?? 0) + at);
-      for (const { lineage: _, ...revision } of isWhole ? history : []) tx.update('REVISION', revision);
-      tx.patch('STACK', id, { checkpoints: checkpoints.map((one) => withoutIds(one, isWhole)) });
+      const isInferred = showsLineage(history);
+      for (const { lineage: _, ...revision } of isInferred ? history : []) tx.update('REVISION', revision);
+      tx.patch('STACK', id, { checkpoints: checkpoints.map((one) => withoutIds(one, isInferred)) });
     }
   });
+}
+
+/** The inference reads today's mounts and the revisions that remain, so it knows less after a mount has changed or a revision is gone. */
+function showsLineage(history: readonly Revision[]): boolean {
+  const sourcesOf = ({ services }: Revision): string =>
+    services.flatMap(({ task }) => task.container.mounts.map(({ source }) => source)).join();
+  const first = history[0]?.summary.revision ?? 0;
+  return (
+    new Set(history.map(sourcesOf)).size === 1 && history.every(({ summary }, at) => summary.revision === first + at)
+  );
 }
 
 function withoutIds(checkpoint: Checkpoint, dropsLineage: boolean): Checkpoint {

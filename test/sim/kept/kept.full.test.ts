@@ -19,7 +19,7 @@ const effects = [
 
 // In seed 3, the retries of a bad release need the room of the way back. In seed 7, a release crashes after a failover.
 // Seed 9 has a trial, and seed 10 has jobs and a global service.
-// In seed 44, a host loses its power while it deletes a leftover. In seed 46, a revision lacks a copy without which its rollback is refused.
+// In seed 44, an upgrade of a replicated volume needs the room of its own checkpoint. In seed 46, a revision lacks a copy without which its rollback is refused.
 test('checkpoints and leftovers are as shown after random commands', async (t) => {
   const total = new Tally();
   for (const seed of [2, 3, 7, 9, 10, 44, 46])
