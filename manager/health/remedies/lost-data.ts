@@ -201,8 +201,14 @@ export function waysWithoutNode(place: Place, present: Present, manual: string):
     const purpose = 'if it is lost for good, start the member empty on a node without one,';
     return [{ remedy: listCopies, manual }, ...newer, { remedy, purpose }];
   }
+  const full = view
+    .get('REPLICATION', source)
+    ?.standbys.find(
+      ({ nodeId, snapshot }) => snapshot && view.get('NODE', nodeId)?.description.diskPressure !== undefined,
+    );
   return waysOf(place, present, {
-    manual,
+    manual:
+      full && !hasStandby ? `${manual}, or free disk space on ${full.hostname}, which has a standby copy` : manual,
     withoutCopy: `restore a backup of your own on another node and adopt that copy (see \`${tsctl('volume', 'adopt', '--help')}\`)`,
     newer,
     older: staleCopiesOf(view, source),

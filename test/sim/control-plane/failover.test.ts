@@ -301,6 +301,19 @@ test('a waiting task announces the automatic failover, and offers choices only i
   assert.match(messages(), /tsctl volume forget data node1`; no automatic failover: node2 is paused/);
 });
 
+test('a waiting task advises freeing space on a standby that is under disk pressure, which then takes over', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const { store, clock } = cluster.sim;
+  const { description } = store.view().get('NODE', 'node2') ?? assert.fail();
+  await store.update((tx) => tx.patch('NODE', 'node2', { description: { ...description, diskPressure: 'full' } }));
+  await cluster.power(1, 'off');
+  const messages = shownTasks(store).map(({ status }) => status.error || status.message);
+  assert.match(messages.join(), /or free disk space on node2, which has a standby copy/);
+  await store.update((tx) => tx.patch('NODE', 'node2', { description }));
+  await clock.advance(60_000);
+  assert.equal(store.view().get('VOLUME', 'data')?.ownerNodeId, 'node2');
+});
+
 test('no failover is promised to a stopped service if it would be refused', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: auto });
   const status = (): string | undefined => protectionOf('data', cluster.sim.store.view(), 0)?.error;
