@@ -201,11 +201,10 @@ export function waysWithoutNode(place: Place, present: Present, manual: string):
     const purpose = 'if it is lost for good, start the member empty on a node without one,';
     return [{ remedy: listCopies, manual }, ...newer, { remedy, purpose }];
   }
-  const full = view
-    .get('REPLICATION', source)
-    ?.standbys.find(
-      ({ nodeId, snapshot }) => snapshot && view.get('NODE', nodeId)?.description.diskPressure !== undefined,
-    );
+  const full = view.get('REPLICATION', source)?.standbys.find(({ nodeId, snapshot }) => {
+    const node = view.get('NODE', nodeId);
+    return snapshot !== undefined && node?.status.state === 'READY' && node.description.diskPressure !== undefined;
+  });
   return waysOf(place, present, {
     manual:
       full && !hasStandby ? `${manual}, or free disk space on ${full.hostname}, which has a standby copy` : manual,
