@@ -83,6 +83,7 @@ const lookupKeys: KeysOfKind = {
     joinKey('of', of.source),
     ...(form === 'KEPT_UNMOUNTED' ? [joinKey('unmounted', of.anonymous?.service ?? of.source)] : []),
   ],
+  CHECKPOINT: ({ stack }) => [joinKey('stack', stack)],
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),

@@ -459,6 +459,7 @@ import type * as StorageEntry_ from './tallship/v1/StorageEntry.ts';
 import type * as StorageInventory_ from './tallship/v1/StorageInventory.ts';
 import type * as StorageRequest_ from './tallship/v1/StorageRequest.ts';
 import type * as StoreAction_ from './tallship/v1/StoreAction.ts';
+import type * as StoredCheckpoint_ from './tallship/v1/StoredCheckpoint.ts';
 import type * as StoredEnvFile_ from './tallship/v1/StoredEnvFile.ts';
 import type * as StoredKeySettings_ from './tallship/v1/StoredKeySettings.ts';
 import type * as SubmitDeploymentRequest_ from './tallship/v1/SubmitDeploymentRequest.ts';
@@ -987,6 +988,7 @@ export interface MessageTypes {
   StorageInventory: { input: StorageInventory_.StorageInventoryInput; output: StorageInventory_.StorageInventory };
   StorageRequest: { input: StorageRequest_.StorageRequestInput; output: StorageRequest_.StorageRequest };
   StoreAction: { input: StoreAction_.StoreActionInput; output: StoreAction_.StoreAction };
+  StoredCheckpoint: { input: StoredCheckpoint_.StoredCheckpointInput; output: StoredCheckpoint_.StoredCheckpoint };
   StoredEnvFile: { input: StoredEnvFile_.StoredEnvFileInput; output: StoredEnvFile_.StoredEnvFile };
   StoredKeySettings: { input: StoredKeySettings_.StoredKeySettingsInput; output: StoredKeySettings_.StoredKeySettings };
   SubmitDeploymentRequest: { input: SubmitDeploymentRequest_.SubmitDeploymentRequestInput; output: SubmitDeploymentRequest_.SubmitDeploymentRequest };

@@ -55,6 +55,7 @@ export const fieldOfStoredKind = {
   ACME_ACCOUNT: 'acmeAccount',
   AUDIT_ENTRY: 'auditEntry',
   KEPT_COPY: 'keptCopy',
+  CHECKPOINT: 'checkpoint',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -17,12 +17,14 @@ import { dataOf, isScaledAway } from '../../volumes/inventory/data-inventory.ts'
 import { Mounters, type Mounter } from '../../volumes/inventory/mounters.ts';
 import { currentNodes, entryOn } from '../../volumes/inventory/node-inventory.ts';
 import {
+  checkpointsOf,
   copiesOfCheckpoint,
   describeCause,
   describeOperation,
   isOn,
   keptOn,
   recordOn,
+  stacksWithCheckpoints,
   type Kept,
 } from '../../volumes/kept/index.ts';
 import { involves } from '../../volumes/move/state.ts';
@@ -240,8 +242,8 @@ function overlapsCurrent(view: View, source: string, nodeId: string): boolean {
 function waysBack(view: View, { copy: { source }, node, kept, mounters }: Candidate): string[] {
   const isInside = (one: Kept): boolean =>
     one.form !== 'KEPT_CHECKPOINT' && isOn(one, node) && isWithin(one.location, source);
-  const withData = view.lookup('STACK', 'checkpoints').flatMap(({ id, checkpoints }) => {
-    const record = checkpoints.findLast((one) => copiesOfCheckpoint(view, id, one).some(isInside));
+  const withData = stacksWithCheckpoints(view).flatMap((id) => {
+    const record = checkpointsOf(view, id).findLast((one) => copiesOfCheckpoint(view, id, one).some(isInside));
     if (record === undefined) return [];
     const target = view.lookup('REVISION', 'stack', id).findLast((revision) => {
       const data = dataOfRevision(view, withWhatIsLeft(view, revision));

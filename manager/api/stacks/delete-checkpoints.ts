@@ -13,12 +13,10 @@ import { checkpointsOf, copiesOfCheckpoint, describeCopy } from '../../volumes/k
 export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsRequest): DeletedCheckpoints {
   const { view } = tx;
   const { stack, revisions, dryRun } = request;
-  const records = new Set(
-    revisions.length === 0
-      ? checkpointsOf(view, stack).filter(hasCopies)
-      : revisions.flatMap((revision) => recordsFor(view, stack, revision)),
-  );
-  const copies = [...records].flatMap((record) => copiesOfCheckpoint(view, stack, record));
+  const ids = new Set(revisions.flatMap((revision) => recordsFor(view, stack, revision)).map(({ id }) => id));
+  const isMeant = (one: Checkpoint): boolean => (revisions.length === 0 ? hasCopies(one) : ids.has(one.id));
+  const records = checkpointsOf(view, stack).filter(isMeant);
+  const copies = records.flatMap((record) => copiesOfCheckpoint(view, stack, record));
   const read = view
     .lookup('DEPLOYMENT', 'running')
     .flatMap(({ steps }) => steps.flatMap(({ dataChange }) => dataChange?.items ?? []));
@@ -26,13 +24,13 @@ export function deleteCheckpoints(tx: Transaction, request: DeleteCheckpointsReq
     throw new AppError('conflict', `a rollback is restoring the checkpoint; see ${command('operation', 'ls')}`);
   const remove = (own: Transaction): void =>
     updateCheckpoints(own, stack, (all) =>
-      all.map((one) => (records.has(one) ? withoutCopies(one, copyEndings.deleted) : one)),
+      all.map((one) => (isMeant(one) ? withoutCopies(one, copyEndings.deleted) : one)),
     );
   if (!dryRun) remove(tx);
   const after = previewTransaction(view, remove);
   const countOf = (state: View, revision: number): number => dataFor(state, stack, revision)?.saved.length ?? 0;
   return {
-    revisions: [...new Set([...records].map(({ revision }) => revision))],
+    revisions: [...new Set(records.map(({ revision }) => revision))],
     subjects: [...new Set(copies.map(({ of: data }) => describeCopy({ data })))],
     affectedRevisions: view
       .lookup('REVISION', 'stack', stack)

@@ -16,6 +16,7 @@ import {
 import type { Labels } from '../../../proto/model/data/replication-options.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
+import { checkpointsOf } from '../../volumes/kept/index.ts';
 import { checkSettings } from '../../volumes/settings/check.ts';
 import { describeChanges, labelsOfVolume, namedMountsOf } from '../../volumes/settings/labels.ts';
 import { liveServices } from '../../volumes/settings/presence.ts';
@@ -33,7 +34,7 @@ function wasUpgradedFrom(view: View, saved: ServiceSpec): boolean {
     next: exactImageOf(saved),
     current: exactImageOf(view.byName('SERVICE', saved.name)?.spec ?? saved),
   };
-  const { checkpoints = [] } = { ...view.get('STACK', stackOf(saved) ?? '') };
+  const checkpoints = checkpointsOf(view, stackOf(saved) ?? '');
   return checkpoints.some(({ upgradedImages }) => returnsTo(upgradedImages[saved.name], images));
 }
 

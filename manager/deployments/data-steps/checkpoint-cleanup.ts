@@ -7,7 +7,13 @@ import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { clusterVersion, type AgreedDate, type Store, type View } from '../../store/index.ts';
 import { runStep, stepLimitsMs, type Job } from '../../store/jobs.ts';
-import { checkpointLifeMs, copiesOfCheckpoint, sweepJobsOf } from '../../volumes/kept/index.ts';
+import {
+  checkpointLifeMs,
+  checkpointsOf,
+  copiesOfCheckpoint,
+  stacksWithCheckpoints,
+  sweepJobsOf,
+} from '../../volumes/kept/index.ts';
 import { copyEndings, guardedCopiesOf, updateCheckpoints, withoutCopies } from '../data/checkpoints.ts';
 
 interface Ports {
@@ -37,16 +43,19 @@ const listingsByStamp = new WeakMap<object, Listing>();
 
 function listingOf(view: View): Listing {
   const known = listingsByStamp.get(view.stamp('STACK'));
-  const stamps = [view.stamp('KEPT_COPY'), view.stamp('DEPLOYMENT'), view.stamp('REVISION')];
+  const stamps = (['CHECKPOINT', 'KEPT_COPY', 'DEPLOYMENT', 'REVISION'] as const).map((kind) => view.stamp(kind));
   if (known?.stamps.every((stamp, at) => stamp === stamps[at])) return known;
-  const all = view
-    .lookup('STACK', 'checkpoints')
-    .flatMap(({ id: stack, checkpoints }) =>
-      checkpoints.map((record) => ({ stack, id: record.id, copies: copiesOfCheckpoint(view, stack, record) })),
-    );
+  const stacks = stacksWithCheckpoints(view);
+  const all = stacks.flatMap((stack) =>
+    checkpointsOf(view, stack).map((record) => ({
+      stack,
+      id: record.id,
+      copies: copiesOfCheckpoint(view, stack, record),
+    })),
+  );
   return {
     stamps,
-    guarded: new Set(view.lookup('STACK', 'checkpoints').flatMap(({ id }) => guardedCopiesOf(view, id))),
+    guarded: new Set(stacks.flatMap((stack) => guardedCopiesOf(view, stack))),
     names: new Set(all.flatMap(({ copies }) => copies.map(({ location }) => location))),
     expiries: all.flatMap(({ stack, id, copies }) => {
       const atMs = Math.min(...copies.flatMap(({ expiresAtMs }) => expiresAtMs ?? []));

@@ -10,9 +10,17 @@ import { isAutomaticRollback } from '../../../proto/model/stacks/deployment.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { isRefillable } from '../../volumes/inventory/unchanged.ts';
-import { checkpointLifeMs, checkpointsOf, keep, operationOfDeployment, type Kept } from '../../volumes/kept/index.ts';
+import {
+  checkpointLifeMs,
+  checkpointsIn,
+  checkpointsOf,
+  keep,
+  locationOf,
+  operationOfDeployment,
+  type Kept,
+} from '../../volumes/kept/index.ts';
 import { firstRevisionOfItem, restoredAtMsOf } from '../../volumes/legacy/lineage.ts';
-import { updateStack } from '../stored/stack.ts';
+import { storeCheckpoints } from '../stored/checkpoints.ts';
 import { lastRelease } from '../stored/stored-stack.ts';
 import { hasOtherImage } from './affected.ts';
 import { hostnameOf } from './local-copies.ts';
@@ -105,8 +113,7 @@ export function addCheckpoint(tx: Transaction, deployment: Deployment, content: 
           isReplicated: tx.view.get('REPLICATION', data.source) !== undefined,
         }),
       });
-    const name = copy?.form === 'KEPT_CHECKPOINT' ? copy.location : '';
-    const kept = copy?.form === 'KEPT_SET_ASIDE' ? copy.location : '';
+    const { name = '', kept = '' } = { ...(copy && locationOf(copy)) };
     const wasUnchanged = isRefillable(data.source, nodeId, tx.view);
     return {
       data,
@@ -213,14 +220,13 @@ export function updateCheckpoints(
 ): void {
   const idsIn = (records: readonly Checkpoint[]): string[] =>
     records.flatMap(({ items }) => items.flatMap(({ copyId, obstacle }) => (obstacle === '' ? (copyId ?? []) : [])));
-  updateStack(tx, stack, ({ checkpoints: before }) => {
-    const checkpoints = change(before);
-    const listed = new Set(idsIn(checkpoints));
-    const unlisted = idsIn(before).flatMap((id) => (listed.has(id) ? [] : (tx.get('KEPT_COPY', id) ?? [])));
-    for (const { revision: _, ...copy } of unlisted) {
-      if (copy.form === 'KEPT_CHECKPOINT' || parseEmptyKept(copy.location)) tx.remove('KEPT_COPY', copy.id);
-      else tx.update('KEPT_COPY', copy);
-    }
-    return { checkpoints };
-  });
+  const before = checkpointsIn(tx, stack);
+  const checkpoints = change(before);
+  const listed = new Set(idsIn(checkpoints));
+  const unlisted = idsIn(before).flatMap((id) => (listed.has(id) ? [] : (tx.get('KEPT_COPY', id) ?? [])));
+  for (const { revision: _, ...copy } of unlisted) {
+    if (copy.form === 'KEPT_CHECKPOINT' || parseEmptyKept(copy.location)) tx.remove('KEPT_COPY', copy.id);
+    else tx.update('KEPT_COPY', copy);
+  }
+  storeCheckpoints(tx, stack, checkpoints);
 }

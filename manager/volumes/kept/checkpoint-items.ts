@@ -4,12 +4,9 @@ import type { CheckpointItem } from '../../../proto/gen/tallship/v1/CheckpointIt
 import type { View } from '../../store/index.ts';
 import { mounts } from '../inventory/spec-mounts.ts';
 import { inferItem, isAbandoned } from '../legacy/kept-checkpoints.ts';
+import { checkpointsOf } from './checkpoint-table.ts';
 import { explainLoss } from './presence.ts';
 import type { Kept } from './table.ts';
-
-export function checkpointsOf(view: View, stack: string): readonly Checkpoint[] {
-  return view.get('STACK', stack)?.checkpoints ?? [];
-}
 
 /** The checkpoints from which a rollback to `revision` may take data. */
 export function checkpointsSince(view: View, stack: string, revision: number): Checkpoint[] {

@@ -1,11 +1,18 @@
 export {
-  checkpointsOf,
   checkpointsSince,
   copiesOfCheckpoint,
   copyOfItem,
   revisionThatLeft,
   wasCarriedOver,
 } from './checkpoint-items.ts';
+export {
+  checkpointsIn,
+  checkpointsOf,
+  locationOf,
+  stacksWithCheckpoints,
+  storedCheckpointsIn,
+  withoutLocations,
+} from './checkpoint-table.ts';
 export { describeCause, describeOperation, keptOn } from './lookup.ts';
 export { operationIdOf, operationOf, operationOfDeployment } from './operations.ts';
 export { describeCopy, explainAbsence, explainLoss, holderOf, listsCheckpoint, strandingWarning } from './presence.ts';

@@ -9,6 +9,7 @@ import { isJob, mountsOf, optionsOf } from '../../../proto/model/index.ts';
 import { isSameImage } from '../../../proto/model/services/rollback-hazard.ts';
 import { graphOf, reachedBy, type View } from '../../store/index.ts';
 import { mounts } from '../inventory/spec-mounts.ts';
+import { checkpointsOf } from './checkpoint-table.ts';
 
 /** The lineage of a revision that shares no data with an earlier one. */
 export function newLineage(firstRevision: number): Lineage {
@@ -31,8 +32,9 @@ export function nextLineage(
     last.services.every((old) => old.name !== name || !isSameImage(old.task.container, task.container)),
   );
   const graph = graphOf(view, stack);
-  const { checkpoints = [] } = { ...view.get('STACK', stack) };
-  const hasCheckpoint = checkpoints.some(({ revision, items }) => revision === summary.revision && items.length > 0);
+  const hasCheckpoint = checkpointsOf(view, stack).some(
+    ({ revision, items }) => revision === summary.revision && items.length > 0,
+  );
   const mayReachAll = (spec: ServiceSpec): boolean =>
     next.awaitedJobs.includes(spec.name) || (isJob(spec.mode) && optionsOf(spec).schedule === undefined)
       ? !hasCheckpoint || reachedBy(spec, graph).length === 0

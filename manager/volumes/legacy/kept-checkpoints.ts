@@ -5,6 +5,7 @@ import type { KeptOperation } from '../../../proto/gen/tallship/v1/KeptOperation
 import type { View } from '../../store/index.ts';
 import { successorOf } from '../inventory/node-inventory.ts';
 import { mounts } from '../inventory/spec-mounts.ts';
+import { checkpointsOf } from '../kept/checkpoint-table.ts';
 import { checkpointLifeMs, type Kept } from '../kept/table.ts';
 
 /** The copy that an item stands for. Undefined if its data was left where it is, and has been mounted again since. */
@@ -56,9 +57,8 @@ function isReused(view: View, stack: string, record: Checkpoint, item: Checkpoin
 export function isAbandoned(view: View, stack: string, record: Checkpoint): boolean {
   if (record.operationId !== undefined) return false;
   const endedAtMs = Math.floor(view.get('REVISION', `${stack}/${record.revision + 1}`)?.summary.createdAtMs ?? 0);
-  const { checkpoints = [] } = { ...view.get('STACK', stack) };
   return (
     record.takenAtMs < endedAtMs &&
-    checkpoints.some(({ revision, takenAtMs }) => revision === record.revision && takenAtMs >= endedAtMs)
+    checkpointsOf(view, stack).some(({ revision, takenAtMs }) => revision === record.revision && takenAtMs >= endedAtMs)
   );
 }

@@ -5,6 +5,7 @@ import { parseSetAside } from '../../../proto/model/data/set-aside.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { entryOn, successorOf } from '../inventory/node-inventory.ts';
+import { checkpointsOf, stacksWithCheckpoints } from '../kept/checkpoint-table.ts';
 import { dataOfVolume, type Kept } from '../kept/table.ts';
 import { copyOn, currentCopies } from '../volumes.ts';
 import { inferItem } from './kept-checkpoints.ts';
@@ -51,10 +52,9 @@ export function describeUnknownCause(name: string): string {
 }
 
 function listedCopyOf(view: View, node: Node, source: string): Kept | undefined {
-  return view
-    .lookup('STACK', 'checkpoints')
-    .flatMap(({ id, checkpoints }) =>
-      checkpoints.flatMap((record) =>
+  return stacksWithCheckpoints(view)
+    .flatMap((id) =>
+      checkpointsOf(view, id).flatMap((record) =>
         record.items
           .filter(({ copyId, name, kept, data }) => copyId === undefined && (name || kept || data.source) === source)
           .flatMap((item) =>

@@ -1,6 +1,7 @@
 /** Which data a deploy's checkpoint covers, and what its plan says about the rest. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { checkpointsOf } from '../../../manager/volumes/kept/index.ts';
 import { CheckpointSteps } from '../../../agent/backup/checkpoint.ts';
 import { advised, app, start, type CheckpointCluster } from './checkpoint-cluster.ts';
 
@@ -12,7 +13,7 @@ const db = { image: 'db', volumes: ['data:/data'] };
 
 /** The sources of the newest checkpoint's copies. */
 function covered({ sim }: CheckpointCluster): string[] {
-  const { items = [] } = { ...sim.store.view().get('STACK', 'shop')?.checkpoints.at(-1) };
+  const { items = [] } = { ...checkpointsOf(sim.store.view(), 'shop').at(-1) };
   return items.flatMap(({ data, name }) => (name === '' ? [] : data.source)).toSorted();
 }
 
@@ -69,7 +70,7 @@ describe('a new image for a service without data', { concurrency: 4 }, () => {
     assert.deepEqual(covered(shop), []);
     await shop.deploy(services('web:2', 'cache:2'));
     assert.deepEqual(covered(shop), ['shop_data']);
-    assert.equal(shop.sim.store.view().get('STACK', 'shop')?.checkpoints.at(-1)?.isPrecaution, true);
+    assert.equal(checkpointsOf(shop.sim.store.view(), 'shop').at(-1)?.isPrecaution, true);
   });
 
   for (const [flags, code] of [

@@ -86,3 +86,38 @@ describe('a checkpoint serves the earlier revisions', { concurrency: 4 }, () => 
       assert.equal(shop.read('shop_data'), code === 0 ? 'a' : 'a b');
     });
 });
+
+for (const version of [5, 6])
+  it(`the checkpoints that a cluster of format version ${version} keeps in its stack move out of it, and stay usable`, async (t) => {
+    const shop = await CheckpointCluster.start(t);
+    const { store } = shop.sim;
+    const counts = (): number[] => [
+      store.view().get('STACK', 'shop')?.checkpoints.length ?? 0,
+      store.view().count('CHECKPOINT'),
+    ];
+    await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
+    for (const tag of [1, 2, 3]) {
+      await shop.deploy(db(tag));
+      shop.write('shop_data', String(tag));
+      await shop.sim.clock.advance(6000);
+    }
+    assert.deepEqual(counts(), [2, 0]);
+    await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    await shop.deploy(db(4));
+    assert.deepEqual([counts(), shop.copies().length], [[0, 3], 3]);
+    // Only the record of the copy has its location.
+    assert.partialDeepStrictEqual(store.view().get('CHECKPOINT', 'shop/3')?.content.items, [
+      { name: '', obstacle: '' },
+    ]);
+    for (const [revision, rows] of [
+      [3, '1 2 3'],
+      [2, '1 2'],
+      [1, '1'],
+    ] as const) {
+      await shop.run(`stack rollback --with-data shop ${revision}`);
+      assert.equal(shop.read('shop_data'), rows);
+    }
+    await shop.run('stack rm --force shop');
+    await shop.sim.clock.advance(10_000);
+    assert.deepEqual([counts(), shop.copies()], [[0, 0], []]);
+  });

@@ -1,6 +1,8 @@
 /** Rollbacks with data after unusual histories: without a change of specs, and after the data or its host has been away. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { storeCheckpoints } from '../../../manager/deployments/stored/checkpoints.ts';
+import { checkpointsOf } from '../../../manager/volumes/kept/index.ts';
 import { submitDeployment } from '../../../manager/api/stacks/deployments.ts';
 import { describeDeployData } from '../../../manager/api/stacks/plan-deploy.ts';
 import { planDeployData } from '../../../manager/deployments/data/plan.ts';
@@ -217,8 +219,12 @@ it('the undo of a copy leaves out the checkpoint of an earlier deploy that ended
   await shop.deploy(services('app:2', '/srv/mail'));
   // Such a deploy leaves its checkpoint on the present revision.
   await shop.sim.store.update((tx) => {
-    const { checkpoints } = tx.get('STACK', 'shop') ?? assert.fail();
-    tx.patch('STACK', 'shop', { checkpoints: checkpoints.map((one) => ({ ...one, revision: 2 })) });
+    const checkpoints = checkpointsOf(tx.view, 'shop');
+    storeCheckpoints(
+      tx,
+      'shop',
+      checkpoints.map((one) => ({ ...one, revision: 2 })),
+    );
   });
   shop.write('shop_data', 'later');
   await shop.deploy(services('app:2', 'files'), '--copy-data');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { storeCheckpoints } from '../../../manager/deployments/stored/checkpoints.ts';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { forgetGone } from '../../../manager/volumes/kept/sweep.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
@@ -127,7 +128,7 @@ describe('leftovers', { concurrency: 4 }, () => {
     const [{ sim }, cluster] = await rolledBack(t, '/data', 'unused');
     const forget = (kind: 'RESTORE' | 'KEPT_COPY'): Promise<unknown> =>
       sim.store.update((tx) => tx.view.list(kind).forEach(({ id }) => tx.remove(kind, id)));
-    await sim.store.update((tx) => void tx.patch('STACK', 'shop', { checkpoints: [] }));
+    await sim.store.update((tx) => storeCheckpoints(tx, 'shop', []));
     await forget('RESTORE');
     const row = async (flags: string): Promise<string> =>
       (await rowsOf(cluster, `volume ls --leftover${flags}`)).join();

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { storeCheckpoints } from '../../../manager/deployments/stored/checkpoints.ts';
+import { checkpointsOf } from '../../../manager/volumes/kept/index.ts';
 import { keepProjectData } from '../../../manager/volumes/index.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { CheckpointCluster } from './checkpoint-cluster.ts';
@@ -115,7 +117,7 @@ test("a later checkpoint's copy does not replace the evicted copy of an unchange
   }
   // The simulated agent copies no host directories, so the items are made up. The later one names a copy that the node has.
   await shop.sim.store.update((tx) => {
-    const [record = assert.fail()] = tx.get('STACK', 's')?.checkpoints ?? [];
+    const [record = assert.fail()] = checkpointsOf(tx.view, 's');
     const { copyId: _, ...item } = record.items[0] ?? assert.fail();
     const later = { ...item, data: { ...item.data, source: conf } };
     const evicted = { ...later, name: 'evicted-0', wasUnchanged: true };
@@ -123,7 +125,7 @@ test("a later checkpoint's copy does not replace the evicted copy of an unchange
       { ...record, items: [...record.items, evicted] },
       { ...record, id: 'later', revision: 2, items: [later] },
     ];
-    tx.patch('STACK', 's', { checkpoints });
+    storeCheckpoints(tx, 's', checkpoints);
   });
   const [first] = JSON.parse(await shop.run('stack history -o json s'));
   assert.deepEqual(

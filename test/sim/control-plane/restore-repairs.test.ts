@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
+import { storeCheckpoints } from '../../../manager/deployments/stored/checkpoints.ts';
 import { addCheckpoint } from '../../../manager/deployments/data/checkpoints.ts';
 import { recordReplaced, versionConflictOf } from '../../../manager/deployments/data/replaced.ts';
 import { restoresService } from '../../../manager/api/backups/restores.ts';
@@ -408,7 +409,7 @@ it('the upgrade of a restored backup leaves the old revision its own data', asyn
       items: [],
       upgradedImages: { shop_app: 'own:c' },
     }));
-    tx.patch('STACK', 'shop', { checkpoints });
+    storeCheckpoints(tx, 'shop', checkpoints);
   });
   const first = store.view().get('REVISION', 'shop/1') ?? assert.fail();
   assert.match(versionConflictOf(store.view(), first, false)?.message ?? '', /cannot read the present data/);

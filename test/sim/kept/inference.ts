@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { listVolumeCopies } from '../../../manager/api/data/leftovers.ts';
 import { historyOf } from '../../../manager/api/stacks/stack-history.ts';
 import { previewTransaction, type View } from '../../../manager/store/index.ts';
+import { checkpointsOf, stacksWithCheckpoints } from '../../../manager/volumes/kept/index.ts';
 import type { Checkpoint } from '../../../proto/gen/tallship/v1/Checkpoint.ts';
 import type { Leftover } from '../../../proto/gen/tallship/v1/Leftover.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
@@ -14,11 +15,13 @@ import { Violation } from '../violation.ts';
 export function withoutRecords(view: View): View {
   return previewTransaction(view, (tx) => {
     for (const { id } of view.list('KEPT_COPY')) tx.remove('KEPT_COPY', id);
-    for (const { id, checkpoints } of view.list('STACK')) {
+    for (const { id } of view.list('CHECKPOINT')) tx.remove('CHECKPOINT', id);
+    for (const id of stacksWithCheckpoints(view)) {
       const history = view.lookup('REVISION', 'stack', id);
       const isInferred = showsLineage(history);
       for (const { lineage: _, ...revision } of isInferred ? history : []) tx.update('REVISION', revision);
-      tx.patch('STACK', id, { checkpoints: checkpoints.map((one) => withoutIds(one, isInferred)) });
+      const checkpoints = checkpointsOf(view, id).map((one) => withoutIds(one, isInferred));
+      tx.put('STACK', { ...view.get('STACK', id), id, checkpoints });
     }
   });
 }

@@ -5,8 +5,8 @@ import type { BackupSourceInput as _tallship_v1_BackupSourceInput, BackupSource 
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * One copy of a volume or directory in a checkpoint. If `name`, `kept` and `obstacle` are all empty, the next revision did not mount the
- * source, so the data is still there.
+ * One copy of a volume or directory in a checkpoint. If `checkpointsOf` returns it without `name`, `kept` and `obstacle`, the next revision
+ * did not mount the source, so the data is still there.
  */
 export interface CheckpointItemInput {
   'data'?: (_tallship_v1_BackupSourceInput);
@@ -42,8 +42,8 @@ export interface CheckpointItemInput {
 }
 
 /**
- * One copy of a volume or directory in a checkpoint. If `name`, `kept` and `obstacle` are all empty, the next revision did not mount the
- * source, so the data is still there.
+ * One copy of a volume or directory in a checkpoint. If `checkpointsOf` returns it without `name`, `kept` and `obstacle`, the next revision
+ * did not mount the source, so the data is still there.
  */
 export interface CheckpointItem {
   'data': (_tallship_v1_BackupSource);

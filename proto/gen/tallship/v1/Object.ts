@@ -33,6 +33,7 @@ import type { FloatingIpInput as _tallship_v1_FloatingIpInput, FloatingIp as _ta
 import type { StackInput as _tallship_v1_StackInput, Stack as _tallship_v1_Stack } from '../../tallship/v1/Stack.ts';
 import type { AuditEntryInput as _tallship_v1_AuditEntryInput, AuditEntry as _tallship_v1_AuditEntry } from '../../tallship/v1/AuditEntry.ts';
 import type { KeptCopyInput as _tallship_v1_KeptCopyInput, KeptCopy as _tallship_v1_KeptCopy } from '../../tallship/v1/KeptCopy.ts';
+import type { StoredCheckpointInput as _tallship_v1_StoredCheckpointInput, StoredCheckpoint as _tallship_v1_StoredCheckpoint } from '../../tallship/v1/StoredCheckpoint.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -73,6 +74,7 @@ export interface ObjectInput {
   'stack'?: (_tallship_v1_StackInput);
   'auditEntry'?: (_tallship_v1_AuditEntryInput);
   'keptCopy'?: (_tallship_v1_KeptCopyInput);
+  'checkpoint'?: (_tallship_v1_StoredCheckpointInput);
 }
 
 /**
@@ -114,4 +116,5 @@ export interface Object {
   'stack'?: (_tallship_v1_Stack);
   'auditEntry'?: (_tallship_v1_AuditEntry);
   'keptCopy'?: (_tallship_v1_KeptCopy);
+  'checkpoint'?: (_tallship_v1_StoredCheckpoint);
 }

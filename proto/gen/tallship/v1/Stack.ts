@@ -38,7 +38,7 @@ export interface StackInput {
    */
   'lockedVariables'?: (string)[];
   /**
-   * The checkpoints of the stack's revisions, oldest first.
+   * The stack's checkpoints, oldest first, for a cluster before format version 7. Their first change after that makes each a StoredCheckpoint.
    */
   'checkpoints'?: (_tallship_v1_CheckpointInput)[];
   /**
@@ -80,7 +80,7 @@ export interface Stack {
    */
   'lockedVariables': (string)[];
   /**
-   * The checkpoints of the stack's revisions, oldest first.
+   * The stack's checkpoints, oldest first, for a cluster before format version 7. Their first change after that makes each a StoredCheckpoint.
    */
   'checkpoints': (_tallship_v1_Checkpoint)[];
   /**
