@@ -52,7 +52,10 @@ export function planLines(status: RestoreStatus, nowMs: number): string[] {
 }
 
 /** `hasOperations` says whether the managers know the leftovers of a restore by its ID. */
-export function keptLines({ id, items, keptStandbys }: RestoreStatus, hasOperations: boolean): string[] {
+export function keptLines(
+  { id, items, keptStandbys, isOfDeployment }: RestoreStatus,
+  hasOperations: boolean,
+): string[] {
   const names = items.flatMap(({ kept }) => (kept === '' || parseEmptyKept(kept) ? [] : kept));
   const advice = hasOperations && names.length > 0 ? [leftoverAdvice(id, names)] : names.map(setAsideAdvice);
   const places = items.flatMap((item) => {
@@ -65,7 +68,7 @@ export function keptLines({ id, items, keptStandbys }: RestoreStatus, hasOperati
     return [...(kept === '' ? [] : [ofKept]), ...(hasLeft(item) ? [there] : [])];
   });
   const lines = [...places, ...advice.map((line) => `  ${line}`)];
-  const canUndo = lines.length > 0 && !items.some(({ isPreviousGone }) => isPreviousGone);
+  const canUndo = !isOfDeployment && lines.length > 0 && !items.some(({ isPreviousGone }) => isPreviousGone);
   const undo = canUndo ? [`To undo this: tsctl backup restore --undo ${shortId(id)}`] : [];
   return [...lines, ...undo, ...keptStandbys.map((sentence) => `${sentence}.`)].map(printableCell);
 }

@@ -55,6 +55,7 @@ export function statusOf(restore: Restore, view: View): RestoreStatus {
     items: status.items.map((item) => withPreviousPresence(item, view)),
     isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))),
     keptStandbys: describeKeptStandbys(restore, view),
+    ...(restore.deploymentId !== undefined && { isOfDeployment: true }),
     ...(job && { jobWait: describeJobWait(job) }),
   };
 }

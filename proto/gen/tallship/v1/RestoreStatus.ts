@@ -69,6 +69,10 @@ export interface RestoreStatusInput {
    * For each standby copy that the restore has set aside, a sentence that names its volume. This field is never stored.
    */
   'keptStandbys'?: (string)[];
+  /**
+   * True if the restore is part of a deploy or rollback, so that only a rollback undoes it. This field is never stored.
+   */
+  'isOfDeployment'?: (boolean);
 }
 
 export interface RestoreStatus {
@@ -134,4 +138,8 @@ export interface RestoreStatus {
    * For each standby copy that the restore has set aside, a sentence that names its volume. This field is never stored.
    */
   'keptStandbys': (string)[];
+  /**
+   * True if the restore is part of a deploy or rollback, so that only a rollback undoes it. This field is never stored.
+   */
+  'isOfDeployment'?: (boolean);
 }
