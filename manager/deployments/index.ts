@@ -31,9 +31,9 @@ export {
   isWrittenByRollback,
   mayHaveChangedData,
   mayNeedCheckpoint,
-  migrationWarningsOf,
   needsCheckpoint,
 } from './rollbacks/way-back.ts';
+export { dataLeftWarningsOf, dataLeftWarningsOfServices } from './rollbacks/data-left.ts';
 export type { RecordOptions, RestoreOptions, StackWriter } from './writer.ts';
 export { withServices } from './removal/preview-removal.ts';
 export { noRemainder, remainderOf, type Remainder } from './remainder.ts';

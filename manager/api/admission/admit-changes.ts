@@ -7,6 +7,7 @@ import { isActive } from '../../../proto/model/services/task-status.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import type { ScaleService } from '../../autoscaler/index.ts';
+import { dataLeftWarningsOfServices } from '../../deployments/index.ts';
 import type { RaftNode, RaftStatus } from '../../raft/index.ts';
 import { describeJobWait, jobBlockingStop, viewAfter, type Transaction, type View } from '../../store/index.ts';
 import { followProjectData } from '../../volumes/index.ts';
@@ -52,6 +53,7 @@ export function admitChanges(tx: Transaction, changes: readonly AnyObjectChange[
       ...changes.flatMap((change) => drainWarning(before, change) ?? []),
       ...changes.flatMap((change) => strandingWarnings(before, outcome.after, change)),
       ...(origin === 'rollback' ? rollbackWarnings(before, outcome.written) : []),
+      ...(origin === 'rollback' ? dataLeftWarningsOfServices(before, outcome.written) : []),
     ],
   };
 }

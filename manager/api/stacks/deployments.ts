@@ -29,7 +29,7 @@ import {
   hasMovedData,
   lifecycleSteps,
   needsOwnRevision,
-  migrationWarningsOf,
+  dataLeftWarningsOf,
   ofKind,
   recordInputs,
   copyConflictOf,
@@ -334,7 +334,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
     stackWriter(raft),
     tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
-  if (!withData) draft.warn(migrationWarningsOf(tx.view, target));
+  if (!withData) draft.warn(dataLeftWarningsOf(tx.view, target));
   beginRollback(draft, target, { withData });
   const { status } = draft.deployment;
   if (status.state !== 'DEPLOYMENT_FAILED') return;

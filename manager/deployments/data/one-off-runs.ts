@@ -24,6 +24,10 @@ export function recordOneOffRuns(tx: Transaction, changed: readonly Service[]): 
   }
 }
 
+export function hasOneOffRunSince(view: View, { stack, summary }: Revision): boolean {
+  return view.get('STACK', stack)?.oneOffRuns.some(({ revision }) => revision >= summary.revision) === true;
+}
+
 /** Says so if such a command has run between the start of a revision and the copies of its data. */
 export function oneOffWarningsOf(view: View, { stack, summary }: Revision, saved: readonly Saved[]): string[] {
   const runs = (view.get('STACK', stack)?.oneOffRuns ?? []).filter(

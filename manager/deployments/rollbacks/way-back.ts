@@ -19,10 +19,9 @@ import {
 } from '../../../proto/model/services/rollback-hazard.ts';
 import { isRollback } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { graphOf, reachedBy, runsOnce, type View } from '../../store/index.ts';
+import { graphOf, reachedBy, type View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { localCopiesOf } from '../data/local-copies.ts';
-import { oneOffWarningsOf } from '../data/one-off-runs.ts';
 import { rollbackWithData } from '../data/replaced.ts';
 import { dataOfRevision, hasCheckpoint } from '../data/revision-data.ts';
 import { lastWorkingOf } from '../stored/stored-stack.ts';
@@ -119,24 +118,6 @@ export function warningsOfPlainRollback(view: View, deployment: Deployment, targ
   return [
     `the failed release may have changed the data, which the rollback leaves as it is; to restore it and set the later writes aside, run: ${undo}`,
   ];
-}
-
-/** The warning of a user's rollback without data, if a job has had another image since `target`, and a checkpoint can undo that. */
-export function migrationWarningsOf(view: View, target: Revision): string[] {
-  const { stack, summary } = target;
-  const graph = graphOf(view, stack);
-  const job = graph.services.find(
-    (one) =>
-      runsOnce(one.spec, graph) &&
-      hasRunOtherImage(one, view.tasksOfService(one.id), imageIn(target, one.spec.name) ?? noImage),
-  );
-  if (job === undefined) return [];
-  const data = dataOfRevision(view, target);
-  if (!('saved' in data)) return [];
-  const advice = `; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`;
-  // Do not advise a checkpoint that may have the migration too.
-  const mayLackEffect = oneOffWarningsOf(view, target, data.saved).length > 0;
-  return [`the data stays as job ${job.spec.name} of the later release has left it${mayLackEffect ? '' : advice}`];
 }
 
 /** The names of the databases on whose files a rollback to `working` would start an earlier image. */

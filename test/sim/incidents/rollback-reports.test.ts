@@ -18,12 +18,12 @@ function shop(release: number): object {
 }
 
 /** The database is on node2. The image `web:3` crashes. */
-async function start(t: TestContext): Promise<Installation> {
+async function start(t: TestContext, file = shop(1)): Promise<Installation> {
   const cluster = await Installation.start(t);
   for (const release of [1, 2, 3]) cluster.programs.set(`migrate:${release}`, { step: (run) => run.exit(0) });
   cluster.programs.set('web:3', { step: (run) => run.exit(1) });
   await cluster.tsctl('node update --availability pause node1');
-  await cluster.deploy(shop(1));
+  await cluster.deploy(file);
   await cluster.tsctl('node update --availability active node1');
   cluster.host(2).disk.rows.set('shop_data', ['a']);
   await cluster.wait(6000);
@@ -44,19 +44,50 @@ for (const release of [1, 2])
     await cluster.wait(10_000);
     await cluster.deploy(shop(2));
     const plain = await said(cluster, 'stack rollback shop 1');
-    assert.match(plain, /the data stays as job shop_migrate/);
+    assert.match(plain, /the rollback leaves the data as it is/);
     assert.equal(plain.includes('--with-data'), release === 1, plain);
     const text = await said(cluster, 'stack rollback --with-data shop 1');
     assert.equal(/one-off command of service shop_migrate ran another image/.test(text), release === 2, text);
   });
 
-test('a plain rollback after a migration names the command that restores the data', async (t) => {
+const migratingAtStart = (release: number): object => ({
+  services: {
+    db: { image: 'db', volumes: ['data:/data'] },
+    web: { image: `web:${release}`, depends_on: ['db'], deploy: { labels: { 'tallship.checkpoint': 'always' } } },
+  },
+  volumes: { data: {} },
+});
+
+for (const line of ['stack rollback shop 1', 'service rollback shop_web'])
+  for (const [how, fileOf] of Object.entries({ 'by a job': shop, "at the app's start": migratingAtStart }))
+    test(`\`${line}\` after a migration ${how} names the command that restores the data`, async (t) => {
+      const cluster = await start(t, fileOf(1));
+      await cluster.deploy(fileOf(2));
+      cluster.host(2).disk.rows.set('shop_data', ['migrated']);
+      const text = await said(cluster, line);
+      await said(cluster, /leaves the data as it is.* run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text));
+      assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a']);
+    });
+
+test('a plain rollback warns of the data although the checkpoint is lost, but not if no image has changed', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  await cluster.tsctl('service update --env-add A=1 shop_web');
+  assert.doesNotMatch(await said(cluster, 'stack rollback shop 1'), /leaves the data/);
+  await cluster.deploy(migratingAtStart(2));
+  await cluster.tsctl('volume move shop_data node1');
+  assert.match(
+    await said(cluster, 'stack rollback shop 1'),
+    /leaves the data as it is.*cannot be restored: it is on node2/,
+  );
+});
+
+test("`operation wait` offers no undo of a rollback's restore, which would be refused", async (t) => {
   const cluster = await start(t);
   await cluster.deploy(shop(2));
-  cluster.host(2).disk.rows.set('shop_data', ['migrated']);
-  const text = await said(cluster, 'stack rollback shop 1');
-  await said(cluster, /the data stays as job shop_migrate .* run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text));
-  assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a']);
+  await said(cluster, 'stack rollback --with-data shop 1');
+  const text = await said(cluster, `operation wait ${cluster.view().list('RESTORE')[0]?.id}`);
+  assert.match(text, /is kept as/);
+  assert.doesNotMatch(text, /--undo/);
 });
 
 test("a move says that it strands a rollback's undo", async (t) => {
