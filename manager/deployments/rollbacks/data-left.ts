@@ -10,7 +10,7 @@ import { dataOfRevision } from '../data/revision-data.ts';
 
 const dataLeft = 'the rollback leaves the data as it is, with any migration of a later release';
 
-/** A deploy keeps a checkpoint if it may change the data, so one that was kept for `target` is the sign, even if it is lost by now. */
+/** A deploy keeps a checkpoint if it may change the data, so one for `target` is the sign, even if it is evicted or out of reach. */
 export function dataLeftWarningsOf(view: View, target: Revision): string[] {
   const { stack, summary } = target;
   const data = dataOfRevision(view, target);
@@ -19,14 +19,15 @@ export function dataLeftWarningsOf(view: View, target: Revision): string[] {
       return [`${dataLeft}; the checkpoint of revision ${summary.revision} cannot be restored: ${data.obstacle}`];
     return hasOneOffRunSince(view, target) ? [dataLeft] : [];
   }
-  // Do not advise a checkpoint that may have the migration too.
-  if (oneOffWarningsOf(view, target, data.saved).length > 0) return [dataLeft];
+  // Do not advise a checkpoint that may have the migration too, or may lack the migrated data.
+  if (data.gaps.length > 0 || oneOffWarningsOf(view, target, data.saved).length > 0) return [dataLeft];
+  const undo = rollbackWithData(stack, summary.revision);
   return [
-    `${dataLeft}; to restore it and set the later writes aside, run: ${rollbackWithData(stack, summary.revision)}`,
+    `${dataLeft}; if the earlier version fails on the data, run \`${undo}\`, which returns the whole stack and sets the later writes aside`,
   ];
 }
 
-/** The same for services that return to an earlier image, by the last revision that has it. `view` is the state before the rollback. */
+/** Warns for each service that returns to an earlier image, using the checkpoint of the last revision with that image. */
 export function dataLeftWarningsOfServices(view: View, restored: readonly Service[]): string[] {
   const warnings = restored.flatMap(({ id, spec }) => {
     const [present, stack] = [view.get('SERVICE', id), stackOf(spec)];

@@ -65,7 +65,7 @@ for (const line of ['stack rollback shop 1', 'service rollback shop_web'])
       await cluster.deploy(fileOf(2));
       cluster.host(2).disk.rows.set('shop_data', ['migrated']);
       const text = await said(cluster, line);
-      await said(cluster, /leaves the data as it is.* run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text));
+      await said(cluster, /leaves the data as it is.* run `tsctl (.*)`/.exec(text)?.[1] ?? assert.fail(text));
       assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a']);
     });
 
