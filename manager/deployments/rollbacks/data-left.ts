@@ -1,33 +1,26 @@
 /** Warns that a user's rollback without data leaves what later releases have done to the data. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
+import { checkpointsSince } from '../../volumes/kept/index.ts';
 import { hasOtherImage } from '../data/affected.ts';
-import { hasOneOffRunSince, oneOffWarningsOf } from '../data/one-off-runs.ts';
-import { rollbackWithData } from '../data/replaced.ts';
-import { dataOfRevision } from '../data/revision-data.ts';
+import { hasOneOffRunSince } from '../data/one-off-runs.ts';
 
-const dataLeft = 'the rollback leaves the data as it is, with any migration of a later release';
-
-/** A deploy keeps a checkpoint if it may change the data, so one for `target` is the sign, even if it is evicted or out of reach. */
+/**
+ * A deploy records a checkpoint if it may change the data, even if it keeps no copy, and the record outlasts the copies. Only a rollback
+ * that has failed advises restoring the data, because that sets writes aside.
+ */
 export function dataLeftWarningsOf(view: View, target: Revision): string[] {
   const { stack, summary } = target;
-  const data = dataOfRevision(view, target);
-  if ('obstacle' in data) {
-    if (data.isLost)
-      return [`${dataLeft}; the checkpoint of revision ${summary.revision} cannot be restored: ${data.obstacle}`];
-    return hasOneOffRunSince(view, target) ? [dataLeft] : [];
-  }
-  // Do not advise a checkpoint that may have the migration too, or may lack the migrated data.
-  if (data.gaps.length > 0 || oneOffWarningsOf(view, target, data.saved).length > 0) return [dataLeft];
-  const undo = rollbackWithData(stack, summary.revision);
+  if (checkpointsSince(view, stack, summary.revision).length === 0 && !hasOneOffRunSince(view, target)) return [];
   return [
-    `${dataLeft}; if the earlier version fails on the data, run \`${undo}\`, which returns the whole stack and sets the later writes aside`,
+    `the rollback leaves the data as it is, with any migration of a later release; ${command('stack', 'history', stack)} shows which revisions have a checkpoint`,
   ];
 }
 
-/** Warns for each service that returns to an earlier image, using the checkpoint of the last revision with that image. */
+/** Warns for each service that returns to an earlier image, as for a rollback to the last revision with that image. */
 export function dataLeftWarningsOfServices(view: View, restored: readonly Service[]): string[] {
   const warnings = restored.flatMap(({ id, spec }) => {
     const [present, stack] = [view.get('SERVICE', id), stackOf(spec)];

@@ -53,7 +53,7 @@ test('a rollback whose task cannot be placed gets no advice to restore the data'
   await shop.deploy(app('app:2'));
   await shop.run('node update --availability pause node1');
   const said = await shop.run('stack rollback --timeout 20s shop 1', { code: 7 });
-  assert.doesNotMatch(said, /^tsctl: .*--with-data/ms);
+  assert.doesNotMatch(said, /--with-data/);
 });
 
 test('an undo is offered only while its data exists', async (t) => {

@@ -45,7 +45,6 @@ for (const release of [1, 2])
     await cluster.deploy(shop(2));
     const plain = await said(cluster, 'stack rollback shop 1');
     assert.match(plain, /the rollback leaves the data as it is/);
-    assert.equal(plain.includes('--with-data'), release === 1, plain);
     const text = await said(cluster, 'stack rollback --with-data shop 1');
     assert.equal(/one-off command of service shop_migrate ran another image/.test(text), release === 2, text);
   });
@@ -60,25 +59,45 @@ const migratingAtStart = (release: number): object => ({
 
 for (const line of ['stack rollback shop 1', 'service rollback shop_web'])
   for (const [how, fileOf] of Object.entries({ 'by a job': shop, "at the app's start": migratingAtStart }))
-    test(`\`${line}\` after a migration ${how} names the command that restores the data`, async (t) => {
+    test(`\`${line}\` after a migration ${how} says that it leaves the data, and where its checkpoint is shown`, async (t) => {
       const cluster = await start(t, fileOf(1));
       await cluster.deploy(fileOf(2));
       cluster.host(2).disk.rows.set('shop_data', ['migrated']);
       const text = await said(cluster, line);
-      await said(cluster, /leaves the data as it is.* run `tsctl (.*)`/.exec(text)?.[1] ?? assert.fail(text));
+      assert.doesNotMatch(text, /--with-data/);
+      assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['migrated']);
+      const history = await said(
+        cluster,
+        `${/leaves the data as it is.* `tsctl (.*)`/.exec(text)?.[1] ?? assert.fail(text)} -o json`,
+      );
+      assert.ok(JSON.parse(history).find(({ revision }: { revision: number }) => revision === 1).checkpoint);
+      await said(cluster, 'stack rollback --with-data shop 1');
       assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a']);
     });
 
-test('a plain rollback warns of the data although the checkpoint is lost, but not if no image has changed', async (t) => {
-  const cluster = await start(t, migratingAtStart(1));
-  await cluster.tsctl('service update --env-add A=1 shop_web');
-  assert.doesNotMatch(await said(cluster, 'stack rollback shop 1'), /leaves the data/);
-  await cluster.deploy(migratingAtStart(2));
-  await cluster.tsctl('volume move shop_data node1');
-  assert.match(
-    await said(cluster, 'stack rollback shop 1'),
-    /leaves the data as it is.*cannot be restored: it is on node2/,
-  );
+for (const line of ['volume move shop_data node1', 'stack checkpoint rm --yes shop --all'])
+  test(`a plain rollback warns of the data after \`${line}\`, but not if no image has changed`, async (t) => {
+    const cluster = await start(t, migratingAtStart(1));
+    await cluster.tsctl('service update --env-add A=1 shop_web');
+    assert.doesNotMatch(await said(cluster, 'stack rollback shop 1'), /leaves the data/);
+    await cluster.deploy(migratingAtStart(2));
+    await cluster.tsctl(line);
+    assert.match(await said(cluster, 'stack rollback shop 1'), /leaves the data as it is/);
+  });
+
+test('a plain rollback warns of a migration by a one-off command, although no deploy has kept a checkpoint', async (t) => {
+  const file = (release: number): object => ({
+    services: { db: { image: 'db', volumes: ['data:/data'] }, web: { image: `web:${release}`, depends_on: ['db'] } },
+    volumes: { data: {} },
+  });
+  const cluster = await start(t, file(1));
+  await writeFile(`${cluster.directory}/compose.yaml`, JSON.stringify(file(2)));
+  cluster.programs.set('web:2', { step: (run) => void (run.task.serviceName !== 'shop_web' && run.exit(0)) });
+  await said(cluster, 'stack run --detach --pull missing -p shop web');
+  await cluster.wait(10_000);
+  await cluster.deploy(file(2));
+  assert.equal(cluster.view().count('CHECKPOINT'), 0);
+  assert.match(await said(cluster, 'stack rollback shop 1'), /leaves the data as it is/);
 });
 
 test("`operation wait` offers no undo of a rollback's restore, which would be refused", async (t) => {
