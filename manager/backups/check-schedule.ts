@@ -1,6 +1,6 @@
 /** The schedules of verifications and rehearsals. */
 import type { BackupCheckSchedule } from '../../proto/gen/tallship/v1/BackupCheckSchedule.ts';
-import { timeAfter } from '../orchestrator/schedule.ts';
+import { timeAfter } from '../orchestrator/jobs/schedule.ts';
 
 /** A time that is further ahead than this, and than the schedule's next time, was set while the clock was wrong. */
 const aheadMsMax = 32 * 24 * 3_600_000;

@@ -26,10 +26,10 @@ import {
 import type { Action, StartAction } from './action.ts';
 import { withProgress } from './verdicts/baseline.ts';
 import { withFailedRelease } from './verdicts/failed-releases.ts';
-import { protectionLostBy } from './lost-protection.ts';
-import { retainSettings } from './retention.ts';
-import { findRollbackConflict } from './rollback-conflict.ts';
-import { OutageFacts } from './outage-facts.ts';
+import { protectionLostBy } from './updates/lost-protection.ts';
+import { retainSettings } from './updates/retention.ts';
+import { findRollbackConflict } from './updates/rollback-conflict.ts';
+import { OutageFacts } from './outages/outage-facts.ts';
 import { pendingHooksLabel } from './shared-hooks.ts';
 import { isAssigned } from './slot.ts';
 

@@ -22,11 +22,11 @@ import {
 import type { Action } from './action.ts';
 import { applyAction, type RestoreVolumes } from './apply.ts';
 import { copiesAmong } from './data-copies.ts';
-import type { IsDirty } from './dirty.ts';
-import { OutageFacts } from './outage-facts.ts';
+import type { IsDirty } from './updates/dirty.ts';
+import { OutageFacts } from './outages/outage-facts.ts';
 import { planService } from './plan.ts';
-import { Room, type RoomRules } from './room.ts';
-import { preparationOf } from './succession.ts';
+import { Room, type RoomRules } from './updates/room.ts';
+import { preparationOf } from './updates/succession.ts';
 import { Turns } from './member-turns.ts';
 import { isAssigned, isGood } from './slot.ts';
 

@@ -2,7 +2,7 @@
 import { isFinal, joinedServicesOf, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
 import { isDrained, isUp, type Slot } from './slot.ts';
-import type { SuccessionContext } from './succession.ts';
+import type { SuccessionContext } from './updates/succession.ts';
 
 /** How long a move waits to prepare another replacement if the restart policy allows no further attempt. */
 export const preparationRetryMs = 60_000;

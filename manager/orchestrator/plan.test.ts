@@ -12,9 +12,9 @@ import { createMemoryStore, type Store } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { copiesAmong } from './data-copies.ts';
-import { OutageFacts } from './outage-facts.ts';
+import { OutageFacts } from './outages/outage-facts.ts';
 import { planService } from './plan.ts';
-import { Room } from './room.ts';
+import { Room } from './updates/room.ts';
 
 const nowMs = 1_000_000;
 

@@ -8,10 +8,17 @@ import { hasFailedMigration } from '../../proto/model/services/pre-start.ts';
 import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
 import { mayOverlap } from '../../proto/model/cluster/shutdown.ts';
 import { Plan } from './action.ts';
-import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type CanaryContext } from './canary.ts';
+import {
+  isCanary,
+  planCanary,
+  promoteCanaries,
+  startIn,
+  withdrawCanaries,
+  type CanaryContext,
+} from './updates/canary.ts';
 import type { CopiesOf } from './data-copies.ts';
-import { dirtyCheck, type IsDirty } from './dirty.ts';
-import { planJob } from './job.ts';
+import { dirtyCheck, type IsDirty } from './updates/dirty.ts';
+import { planJob } from './jobs/job.ts';
 import {
   cancelFailedRebalance,
   explainFailedMove,
@@ -19,15 +26,15 @@ import {
   preparationRetryMs,
   wasLostWhileMoving,
 } from './moves.ts';
-import type { OutageFacts } from './outage-facts.ts';
+import type { OutageFacts } from './outages/outage-facts.ts';
 import { postponeDrains, type PostponedDrains } from './postponed-drains.ts';
 import { planBaseline, regressionCheck, type RegressionContext } from './verdicts/regression.ts';
-import { planOutage } from './outage.ts';
-import { restorableTask } from './restorable-task.ts';
+import { planOutage } from './outages/outage.ts';
+import { restorableTask } from './outages/restorable-task.ts';
 import { crashesUntil, delayOf, restartTime } from './restart.ts';
-import { mayWithdraw } from './retention.ts';
+import { mayWithdraw } from './updates/retention.ts';
 import { describeJobWait } from '../store/index.ts';
-import { assessRollout, currentTask, type Rollout } from './rollout.ts';
+import { assessRollout, currentTask, type Rollout } from './updates/rollout.ts';
 import {
   describeSlot,
   groupSlots,
@@ -47,10 +54,10 @@ import {
   preparationOf,
   withoutFailedSuccessors,
   type SuccessionContext,
-} from './succession.ts';
-import { keepMisplaced } from './misplaced-slots.ts';
-import type { Room } from './room.ts';
-import { updatedSlots, type UpdatedSlots } from './spare-slots.ts';
+} from './updates/succession.ts';
+import { keepMisplaced } from './updates/misplaced-slots.ts';
+import type { Room } from './updates/room.ts';
+import { updatedSlots, type UpdatedSlots } from './updates/spare-slots.ts';
 import type { Turns } from './member-turns.ts';
 import { hookAllowance, planSharedHooks } from './shared-hooks.ts';
 import { settleTimes } from './settle-times.ts';

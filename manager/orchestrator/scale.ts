@@ -1,7 +1,7 @@
 import { keepsScale, withReplicas } from '../../proto/model/stacks/kept-scale.ts';
 import { optionsOf, type Service } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
-import { hasWorked, rollbackTarget } from './working-spec.ts';
+import { hasWorked, rollbackTarget } from './updates/working-spec.ts';
 
 /**
  * Sets a service's replica count without creating a new spec version, so an update in progress is not affected. Requires format version 3.

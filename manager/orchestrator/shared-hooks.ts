@@ -20,7 +20,7 @@ import { hasFailed } from '../../proto/model/services/task-status.ts';
 import { hasSameRuntime, isUpToDate } from '../../proto/model/services/up-to-date.ts';
 import type { Plan } from './action.ts';
 import type { CopiesOf } from './data-copies.ts';
-import type { Rollout } from './rollout.ts';
+import type { Rollout } from './updates/rollout.ts';
 import { isAssigned, type Slot } from './slot.ts';
 
 /** The label that leaves a new task's shared hooks undecided. `model` is the task whose spec the new task reuses. */

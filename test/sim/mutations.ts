@@ -397,7 +397,7 @@ export const mutations: readonly Mutation[] = [
     name: 'a spec that never worked becomes the rollback target',
     world: 'cluster',
     seed: 2,
-    file: 'manager/orchestrator/working-spec.ts',
+    file: 'manager/orchestrator/updates/working-spec.ts',
     find: 'return hasWorked(view, service, nowMs) ? spec : previousSpec;',
     replace: 'return spec;',
   },

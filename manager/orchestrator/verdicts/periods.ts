@@ -4,7 +4,7 @@ import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.t
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { countOfTasks, type Report } from '../../routes/index.ts';
-import type { IsDirty } from '../dirty.ts';
+import type { IsDirty } from '../updates/dirty.ts';
 import type { Period } from './comparison.ts';
 
 export interface Releases {

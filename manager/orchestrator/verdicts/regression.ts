@@ -20,8 +20,8 @@ import {
 } from '../../routes/index.ts';
 import type { Plan } from '../action.ts';
 import { baselineOf, outageRequests, requestsOfPrevious } from './baseline.ts';
-import type { IsDirty } from '../dirty.ts';
-import { currentUpdate, type RegressionCheck } from '../rollout.ts';
+import type { IsDirty } from '../updates/dirty.ts';
+import { currentUpdate, type RegressionCheck } from '../updates/rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
 import { outgrowsRecord, planAcceptance, planFailedRelease } from './failed-releases.ts';
 import { watchRequests, type Watch } from './request-watch.ts';

@@ -1,8 +1,8 @@
 /** Runs one update of a site through the orchestrator's planning, in simulated time. A new task is ready after a second. */
 import type { Action } from '../../../manager/orchestrator/action.ts';
-import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
+import { OutageFacts } from '../../../manager/orchestrator/outages/outage-facts.ts';
 import type { ServiceSnapshot } from '../../../manager/orchestrator/plan.ts';
-import { Room } from '../../../manager/orchestrator/room.ts';
+import { Room } from '../../../manager/orchestrator/updates/room.ts';
 import { withFailedRelease } from '../../../manager/orchestrator/verdicts/failed-releases.ts';
 import { getsAddressesWithout } from '../../../manager/allocator/index.ts';
 import { fitsBeside } from '../../../manager/scheduler/index.ts';

@@ -1,7 +1,7 @@
 /** Which tasks run a service's `pre_start` hooks. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { mayRecover } from '../../../manager/orchestrator/recovery.ts';
+import { mayRecover } from '../../../manager/orchestrator/updates/recovery.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { hasFailedMigration, preStartLabel } from '../../../proto/model/services/pre-start.ts';
 import { isHook } from '../agent/containers.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
+import { OutageFacts } from '../../../manager/orchestrator/outages/outage-facts.ts';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/data/volumes.ts';
 import { planMoves } from '../../../manager/scheduler/index.ts';
 import { adoptCopy, forgetCopy, listCopies, reasonsToStay } from '../../../manager/volumes/index.ts';

@@ -1,7 +1,7 @@
-import type { Service, Task } from '../../proto/model/index.ts';
-import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { isActive, isFailingCheck } from '../../proto/model/services/task-status.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { awaitsOtherPort } from '../../../proto/model/routes/routes.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import { slowStartMs } from './rollout.ts';
 
 /**

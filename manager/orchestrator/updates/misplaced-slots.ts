@@ -1,8 +1,8 @@
 /** Keeps a global service running on nodes that a changed spec rules out, for as long as it runs on no other node. */
-import { unmetConstraints, type Task } from '../../proto/model/index.ts';
-import { isKeptOffNodes } from '../../proto/model/services/constraint.ts';
-import type { DesiredSlots } from './desired-slots.ts';
-import { isAssigned, type Slot } from './slot.ts';
+import { unmetConstraints, type Task } from '../../../proto/model/index.ts';
+import { isKeptOffNodes } from '../../../proto/model/services/constraint.ts';
+import type { DesiredSlots } from '../desired-slots.ts';
+import { isAssigned, type Slot } from '../slot.ts';
 import { incumbentOf, isBlockedBy, type SuccessionContext } from './succession.ts';
 
 /**

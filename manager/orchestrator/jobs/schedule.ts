@@ -1,6 +1,6 @@
-import { timeAfter } from '../../proto/base/cron.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isJob, optionsOf, scheduleLabel } from '../../proto/model/index.ts';
+import { timeAfter } from '../../../proto/base/cron.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isJob, optionsOf, scheduleLabel } from '../../../proto/model/index.ts';
 
 export { timeAfter };
 

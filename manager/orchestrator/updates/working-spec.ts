@@ -1,14 +1,14 @@
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { crashesSinceRelease } from '../../proto/model/services/release-crashes.ts';
-import { isScaledToZero } from '../../proto/model/services/stop-rule.ts';
-import { hasSucceeded } from '../legacy/status-messages.ts';
-import type { View } from '../store/index.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../../proto/model/index.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { crashesSinceRelease } from '../../../proto/model/services/release-crashes.ts';
+import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
+import { hasSucceeded } from '../../legacy/status-messages.ts';
+import type { View } from '../../store/index.ts';
 import { isCanary } from './canary.ts';
 import { dirtyCheck } from './dirty.ts';
 import { failedEarly } from './rollout.ts';
-import { groupSlots, isGood, type FindNode } from './slot.ts';
+import { groupSlots, isGood, type FindNode } from '../slot.ts';
 
 /**
  * Returns the spec to store as `previousSpec` when a service's spec is replaced. A spec that never worked does not replace a rollback

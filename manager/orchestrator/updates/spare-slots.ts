@@ -1,9 +1,9 @@
 /** Keeps the old version at its number of replicas while an update that also lowers that number can still fail. */
-import { optionsOf, type Service } from '../../proto/model/index.ts';
-import { replicatedSlots, type DesiredSlots } from './desired-slots.ts';
+import { optionsOf, type Service } from '../../../proto/model/index.ts';
+import { replicatedSlots, type DesiredSlots } from '../desired-slots.ts';
 import type { IsDirty } from './dirty.ts';
 import { currentUpdate } from './rollout.ts';
-import { isAssigned, type Slot } from './slot.ts';
+import { isAssigned, type Slot } from '../slot.ts';
 import { isBlockedBy, mustGiveWay, type SuccessionContext } from './succession.ts';
 
 const pollMs = 1000;

@@ -1,12 +1,19 @@
-import { pastTime } from '../../proto/base/index.ts';
-import { compareTaskStates, isWanted, optionsOf, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { holdsLease, isAdoptable } from '../../proto/model/cluster/outage.ts';
-import { explainLastingLease } from '../../proto/model/cluster/standby-renewal.ts';
-import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
-import { hasOtherFault } from '../../proto/model/health/recorded-faults.ts';
-import type { Plan } from './action.ts';
+import { pastTime } from '../../../proto/base/index.ts';
+import {
+  compareTaskStates,
+  isWanted,
+  optionsOf,
+  type Node,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { holdsLease, isAdoptable } from '../../../proto/model/cluster/outage.ts';
+import { explainLastingLease } from '../../../proto/model/cluster/standby-renewal.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import { hasOtherFault } from '../../../proto/model/health/recorded-faults.ts';
+import type { Plan } from '../action.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { isDrained, type FindNode, type Slot } from './slot.ts';
+import { isDrained, type FindNode, type Slot } from '../slot.ts';
 
 /** A replaced task on a node that stays down is given up after this time, which frees its addresses. */
 const orphanAfterMs = 5 * 60_000;

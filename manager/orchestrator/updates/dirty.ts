@@ -1,7 +1,7 @@
-import { isGlobal, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
-import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
-import { lackingPlacementOf } from '../../proto/model/services/constraint.ts';
-import { isAssigned, type FindNode } from './slot.ts';
+import { isGlobal, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
+import { awaitsOtherPort } from '../../../proto/model/routes/routes.ts';
+import { lackingPlacementOf } from '../../../proto/model/services/constraint.ts';
+import { isAssigned, type FindNode } from '../slot.ts';
 
 /** Whether an update has to replace a task, because the task differs from its service's spec or its node no longer meets the placement. */
 export type IsDirty = (task: Task) => boolean;

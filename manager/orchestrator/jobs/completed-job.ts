@@ -1,11 +1,19 @@
 /** Keeps a job from running on restored data that already has its result. */
-import { hostPortsOf, isFinal, isGlobal, isJob, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { completedTasks } from '../../proto/model/services/convergence.ts';
-import { isActive } from '../../proto/model/services/task-status.ts';
-import { decode } from '../../proto/rpc/index.ts';
-import type { Transaction } from '../store/index.ts';
-import { globalSlots, replicatedSlots } from './desired-slots.ts';
-import { groupSlots, isAssigned, type FindNode } from './slot.ts';
+import {
+  hostPortsOf,
+  isFinal,
+  isGlobal,
+  isJob,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { completedTasks } from '../../../proto/model/services/convergence.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
+import { decode } from '../../../proto/rpc/index.ts';
+import type { Transaction } from '../../store/index.ts';
+import { globalSlots, replicatedSlots } from '../desired-slots.ts';
+import { groupSlots, isAssigned, type FindNode } from '../slot.ts';
 
 /** Whether all tasks of a service's present spec have completed. A scheduled job never has, because it runs again. */
 export function hasCompleted(service: Service, tasks: readonly Task[]): boolean {

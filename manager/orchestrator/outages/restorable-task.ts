@@ -1,10 +1,10 @@
-import { isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { awaitsHooks, hasHookRole } from '../../proto/model/services/pre-start.ts';
-import { hasCrashed } from '../../proto/model/services/release-crashes.ts';
-import { isFailingCheck } from '../../proto/model/services/task-status.ts';
+import { isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { awaitsHooks, hasHookRole } from '../../../proto/model/services/pre-start.ts';
+import { hasCrashed } from '../../../proto/model/services/release-crashes.ts';
+import { isFailingCheck } from '../../../proto/model/services/task-status.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { failedEarly } from './rollout.ts';
-import { isGood, type Slot } from './slot.ts';
+import { failedEarly } from '../updates/rollout.ts';
+import { isGood, type Slot } from '../slot.ts';
 
 interface Context {
   readonly service: Service;

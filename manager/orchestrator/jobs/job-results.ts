@@ -1,8 +1,15 @@
 /** Finds the jobs of a stack that run once, and the data that has their results. */
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isDisposable } from '../../proto/model/data/data-mounts.ts';
-import { isHostPath, mountsOf, normalizeSource, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { graphOf, reachedBy, runsOnce, type StackGraph, type View } from '../store/index.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isDisposable } from '../../../proto/model/data/data-mounts.ts';
+import {
+  isHostPath,
+  mountsOf,
+  normalizeSource,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { graphOf, reachedBy, runsOnce, type StackGraph, type View } from '../../store/index.ts';
 import { hasCompleted } from './completed-job.ts';
 
 /** Whether a service is a job without a schedule. That includes an undeclared one, which serves nothing and has exited with code 0. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { optionsOf } from '../../proto/model/index.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { optionsOf } from '../../../proto/model/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import { problemsOfSchedule, timeAfter } from './schedule.ts';
 
 const at = (text: string): number => Date.parse(text);

@@ -2,13 +2,13 @@
  * Decides when the old task of a stop-first update must stop. The old task keeps running while its replacement pulls the image and creates
  * its container.
  */
-import { taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
-import { compareTaskStates, dataMountsOf, type Service, type Task } from '../../proto/model/index.ts';
-import type { Plan } from './action.ts';
+import { taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { compareTaskStates, dataMountsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import type { Plan } from '../action.ts';
 import type { IsDirty } from './dirty.ts';
-import type { OutageFacts } from './outage-facts.ts';
+import type { OutageFacts } from '../outages/outage-facts.ts';
 import type { Room } from './room.ts';
-import { isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from '../slot.ts';
 
 /**
  * How long a replacement may stay unschedulable before the old task is stopped to make room. The scheduler may only be waiting for a node's

@@ -1,11 +1,11 @@
-import { pastTime } from '../../proto/base/index.ts';
-import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { blocksSpec } from '../../proto/model/services/pre-start.ts';
-import { attemptsUntil } from '../../proto/model/services/restart-policy.ts';
-import type { Plan } from './action.ts';
-import { crashesUntil, restartTime } from './restart.ts';
+import { pastTime } from '../../../proto/base/index.ts';
+import { optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { blocksSpec } from '../../../proto/model/services/pre-start.ts';
+import { attemptsUntil } from '../../../proto/model/services/restart-policy.ts';
+import type { Plan } from '../action.ts';
+import { crashesUntil, restartTime } from '../restart.ts';
 import { timeAfter } from './schedule.ts';
-import { isDrained, type FindNode, type Slot } from './slot.ts';
+import { isDrained, type FindNode, type Slot } from '../slot.ts';
 
 interface Job {
   readonly service: Service;

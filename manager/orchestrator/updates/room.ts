@@ -1,8 +1,8 @@
 /** Predicts whether stopping a task would give its replacement a node and addresses. */
-import { isWanted, occupiesNode, type Node, type Task } from '../../proto/model/index.ts';
-import type { FitsBeside, View } from '../store/index.ts';
-import type { OutageFacts } from './outage-facts.ts';
-import { isAssigned } from './slot.ts';
+import { isWanted, occupiesNode, type Node, type Task } from '../../../proto/model/index.ts';
+import type { FitsBeside, View } from '../../store/index.ts';
+import type { OutageFacts } from '../outages/outage-facts.ts';
+import { isAssigned } from '../slot.ts';
 
 /** The scheduler's and the allocator's rules. */
 export interface RoomRules {

@@ -1,8 +1,8 @@
-import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { acceptsTasks, isStaying } from '../../proto/model/cluster/shutdown.ts';
-import { isEqual, isFinal, isWanted, type Task } from '../../proto/model/index.ts';
-import { holderOf, outgrows } from '../store/index.ts';
-import { isAssigned, isDrained, type FindNode, type Slot } from './slot.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { acceptsTasks, isStaying } from '../../../proto/model/cluster/shutdown.ts';
+import { isEqual, isFinal, isWanted, type Task } from '../../../proto/model/index.ts';
+import { holderOf, outgrows } from '../../store/index.ts';
+import { isAssigned, isDrained, type FindNode, type Slot } from '../slot.ts';
 
 /**
  * Whether a slot can get no address or no node, and no update is the cause. An update goes on without such a slot. It must wait for a slot

@@ -1,15 +1,23 @@
 /** Gives failed services a new start on restored data, and ends their failure once they work. */
-import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { isFinal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { blocksSpec } from '../../proto/model/services/pre-start.ts';
-import { hasFailed, isFailingCheck } from '../../proto/model/services/task-status.ts';
-import { isPaused, isRecovering } from '../../proto/model/services/update-state.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
-import type { Transaction, View } from '../store/index.ts';
-import type { Plan } from './action.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import {
+  isFinal,
+  isJob,
+  isUpToDate,
+  isWanted,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { blocksSpec } from '../../../proto/model/services/pre-start.ts';
+import { hasFailed, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { isPaused, isRecovering } from '../../../proto/model/services/update-state.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import type { Plan } from '../action.ts';
 import type { IsDirty } from './dirty.ts';
-import { groupSlots, isAssigned, isGood, type Slot } from './slot.ts';
+import { groupSlots, isAssigned, isGood, type Slot } from '../slot.ts';
 
 function slotsOf(view: View, { id }: Service): Slot[] {
   return groupSlots(view.tasksOfService(id), (nodeId) => view.get('NODE', nodeId));

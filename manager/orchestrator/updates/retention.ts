@@ -1,15 +1,15 @@
 /** Decides which settings of a replaced spec stay in force for the old tasks (`Service.retained`), and when those settings are dropped. */
-import type { RetainedSettings } from '../../proto/gen/tallship/v1/RetainedSettings.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { hostPortsOf, isEqual, isUpToDate, occupiesNode, optionsOf } from '../../proto/model/index.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { withdrawnRules } from '../../proto/model/services/retained-settings.ts';
-import { hostnamesOf } from '../../proto/model/services/service-names.ts';
-import { hasSameRuntime } from '../../proto/model/services/up-to-date.ts';
-import { PortIndex } from '../../proto/model/network/port-index.ts';
-import { isSameMapping } from '../../proto/model/network/port-range.ts';
-import { clusterVersion, type Transaction } from '../store/index.ts';
-import type { FindNode } from './slot.ts';
+import type { RetainedSettings } from '../../../proto/gen/tallship/v1/RetainedSettings.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { hostPortsOf, isEqual, isUpToDate, occupiesNode, optionsOf } from '../../../proto/model/index.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { withdrawnRules } from '../../../proto/model/services/retained-settings.ts';
+import { hostnamesOf } from '../../../proto/model/services/service-names.ts';
+import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { isSameMapping } from '../../../proto/model/network/port-range.ts';
+import { clusterVersion, type Transaction } from '../../store/index.ts';
+import type { FindNode } from '../slot.ts';
 
 /**
  * The most entries that `Service.retained` keeps for consecutive deploys that did not succeed. Beyond that, the second entry is dropped,

@@ -1,10 +1,17 @@
-import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
-import { managedPathOf } from '../../proto/model/images/content.ts';
-import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data/data-mounts.ts';
-import { dataMountsOf, describeSource, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
-import { outageTimingsOf } from '../../proto/model/cluster/outage.ts';
-import type { Data } from '../../proto/model/health/faults/data.ts';
-import { clusterVersion, storageOf, type View } from '../store/index.ts';
+import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { managedPathOf } from '../../../proto/model/images/content.ts';
+import { isWritableProjectFile, writableMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import {
+  dataMountsOf,
+  describeSource,
+  optionsOf,
+  type Node,
+  type Task,
+  type Volume,
+} from '../../../proto/model/index.ts';
+import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
+import type { Data } from '../../../proto/model/health/faults/data.ts';
+import { clusterVersion, storageOf, type View } from '../../store/index.ts';
 
 /** Looks up the cluster state, beyond a task's own service, that determines what happens to a task whose node is down. */
 export class OutageFacts {

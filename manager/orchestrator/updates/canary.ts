@@ -2,32 +2,32 @@
  * The input for planning the canary phase, the first phase of an update, in which new tasks run beside the old tasks and get a share of the
  * requests.
  */
-import { pastTime } from '../../proto/base/index.ts';
-import type { CanaryPolicy } from '../../proto/gen/tallship/v1/CanaryPolicy.ts';
-import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
-import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
-import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import type { Fault } from '../../proto/model/health/faults/fault.ts';
-import { canaryLabel, describeCanary } from '../../proto/model/services/canary.ts';
-import { isEqual, isFinal, type Service, type Task } from '../../proto/model/index.ts';
-import { domainOf } from '../../proto/model/routes/routes.ts';
-import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
+import { pastTime } from '../../../proto/base/index.ts';
+import type { CanaryPolicy } from '../../../proto/gen/tallship/v1/CanaryPolicy.ts';
+import type { CanaryStatus } from '../../../proto/gen/tallship/v1/CanaryStatus.ts';
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import type { Fault } from '../../../proto/model/health/faults/fault.ts';
+import { canaryLabel, describeCanary } from '../../../proto/model/services/canary.ts';
+import { isEqual, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { failingSinceMs, isFailingCheck, isFrozen } from '../../../proto/model/services/task-status.ts';
 import {
   addCounts,
   expectsUnanswered,
   noRequests,
   withoutUnanswered,
-} from '../../proto/model/health/request-health.ts';
-import { reportPeriodMs } from '../../proto/model/health/telemetry.ts';
-import { isPaused } from '../../proto/model/services/update-state.ts';
-import { wasInterrupted } from '../../proto/model/services/restart-policy.ts';
-import { countOfTasks, type RequestHistory } from '../routes/index.ts';
-import type { Plan, StartAction } from './action.ts';
-import { canaryEvidence, judgeCanary } from './verdicts/canary-verdict.ts';
-import { planFailedRelease } from './verdicts/failed-releases.ts';
+} from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import { isPaused } from '../../../proto/model/services/update-state.ts';
+import { wasInterrupted } from '../../../proto/model/services/restart-policy.ts';
+import { countOfTasks, type RequestHistory } from '../../routes/index.ts';
+import type { Plan, StartAction } from '../action.ts';
+import { canaryEvidence, judgeCanary } from '../verdicts/canary-verdict.ts';
+import { planFailedRelease } from '../verdicts/failed-releases.ts';
 import type { IsDirty } from './dirty.ts';
 import { currentUpdate, faultOfUpdate, slowStartMs, type RegressionCheck } from './rollout.ts';
-import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { isDrained, isGood, isUp, type FindNode, type Slot } from '../slot.ts';
 
 export interface CanaryContext {
   readonly service: Service;

@@ -1,22 +1,30 @@
-import type { RequestEvidence } from '../../proto/gen/tallship/v1/RequestEvidence.ts';
-import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
-import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
-import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { describeFault, type Fault } from '../../proto/model/health/faults/fault.ts';
-import { releaseFault, taskFaultOf } from '../../proto/model/health/recorded-faults.ts';
-import { isEqual, isFinal, isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { startWaitPrefix } from '../../proto/model/services/convergence.ts';
-import { monitorOf } from '../../proto/model/services/monitor-period.ts';
-import { awaitsRequests } from '../../proto/model/services/release-watch.ts';
-import { blocksSpec } from '../../proto/model/services/pre-start.ts';
-import { crashedInService, isRetried } from '../../proto/model/services/release-crashes.ts';
-import { failingSinceMs, isFailingCheck, isFrozen } from '../../proto/model/services/task-status.ts';
-import { isPaused } from '../../proto/model/services/update-state.ts';
-import type { Plan } from './action.ts';
+import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
+import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
+import type { UpdateState } from '../../../proto/gen/tallship/v1/UpdateState.ts';
+import type { UpdateStatus } from '../../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
+import { releaseFault, taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import {
+  isEqual,
+  isFinal,
+  isUpToDate,
+  isWanted,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { startWaitPrefix } from '../../../proto/model/services/convergence.ts';
+import { monitorOf } from '../../../proto/model/services/monitor-period.ts';
+import { awaitsRequests } from '../../../proto/model/services/release-watch.ts';
+import { blocksSpec } from '../../../proto/model/services/pre-start.ts';
+import { crashedInService, isRetried } from '../../../proto/model/services/release-crashes.ts';
+import { failingSinceMs, isFailingCheck, isFrozen } from '../../../proto/model/services/task-status.ts';
+import { isPaused } from '../../../proto/model/services/update-state.ts';
+import type { Plan } from '../action.ts';
 import type { IsDirty } from './dirty.ts';
 import { recoveredUpdate } from './recovery.ts';
-import { restartTime } from './restart.ts';
-import { isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { restartTime } from '../restart.ts';
+import { isGood, isUp, type FindNode, type Slot } from '../slot.ts';
 import { lacksRoom } from './unplaced-slots.ts';
 
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */

@@ -1,8 +1,8 @@
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { PortIndex } from '../../proto/model/network/port-index.ts';
-import { fixedPorts, formatPorts } from '../../proto/model/network/port-range.ts';
-import { heldMeshPorts } from '../../proto/model/network/held-ports.ts';
-import type { Transaction } from '../store/index.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { PortIndex } from '../../../proto/model/network/port-index.ts';
+import { fixedPorts, formatPorts } from '../../../proto/model/network/port-range.ts';
+import { heldMeshPorts } from '../../../proto/model/network/held-ports.ts';
+import type { Transaction } from '../../store/index.ts';
 
 /**
  * Returns why a service cannot roll back to an earlier spec: another service has taken one of its ports, or an object that it refers to was
