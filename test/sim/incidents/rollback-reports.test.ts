@@ -92,7 +92,7 @@ test('a plain rollback warns of a migration by a one-off command, although no de
   });
   const cluster = await start(t, file(1));
   await writeFile(`${cluster.directory}/compose.yaml`, JSON.stringify(file(2)));
-  cluster.programs.set('web:2', { step: (run) => void (run.task.serviceName !== 'shop_web' && run.exit(0)) });
+  cluster.programs.set('web:2', { step: (run) => (run.task.serviceName === 'shop_web' ? undefined : run.exit(0)) });
   await said(cluster, 'stack run --detach --pull missing -p shop web');
   await cluster.wait(10_000);
   await cluster.deploy(file(2));
