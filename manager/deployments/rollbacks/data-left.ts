@@ -7,17 +7,19 @@ import type { View } from '../../store/index.ts';
 import { checkpointsSince } from '../../volumes/kept/index.ts';
 import { hasOtherImage } from '../data/affected.ts';
 import { hasOneOffRunSince } from '../data/one-off-runs.ts';
+import { hasCheckpoint } from '../data/revision-data.ts';
 
 /**
- * A deploy records a checkpoint if it may change the data, even if it keeps no copy, and the record outlasts the copies. Only a rollback
- * that has failed advises restoring the data, because that sets writes aside.
+ * The sign is a checkpoint's record, which outlasts its copies. A deploy that plans no checkpoint leaves none, and its plan says so. Only a
+ * rollback that has failed advises restoring the data, because that sets writes aside.
  */
 export function dataLeftWarningsOf(view: View, target: Revision): string[] {
   const { stack, summary } = target;
   if (checkpointsSince(view, stack, summary.revision).length === 0 && !hasOneOffRunSince(view, target)) return [];
-  return [
-    `the rollback leaves the data as it is, with any migration of a later release; ${command('stack', 'history', stack)} shows which revisions have a checkpoint`,
-  ];
+  const hint = hasCheckpoint(view, target)
+    ? `; ${command('stack', 'history', stack)} shows the checkpoint of revision ${summary.revision}`
+    : '';
+  return [`the rollback leaves the data as it is, with any migration of a later release${hint}`];
 }
 
 /** Warns for each service that returns to an earlier image, as for a rollback to the last revision with that image. */

@@ -82,7 +82,7 @@ for (const line of ['volume move shop_data node1', 'stack checkpoint rm --yes sh
     assert.doesNotMatch(await said(cluster, 'stack rollback shop 1'), /leaves the data/);
     await cluster.deploy(migratingAtStart(2));
     await cluster.tsctl(line);
-    assert.match(await said(cluster, 'stack rollback shop 1'), /leaves the data as it is/);
+    assert.match(await said(cluster, 'stack rollback shop 1'), /leaves the data as it is.* later release$/m);
   });
 
 test('a plain rollback warns of a migration by a one-off command, although no deploy has kept a checkpoint', async (t) => {
