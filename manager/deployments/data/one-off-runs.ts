@@ -24,8 +24,8 @@ export function recordOneOffRuns(tx: Transaction, changed: readonly Service[]): 
   }
 }
 
-export function hasOneOffRunSince(view: View, { stack, summary }: Revision): boolean {
-  return view.get('STACK', stack)?.oneOffRuns.some(({ revision }) => revision >= summary.revision) === true;
+export function hasOneOffRunSince(view: View, stack: string, since: number): boolean {
+  return view.get('STACK', stack)?.oneOffRuns.some(({ revision }) => revision >= since) === true;
 }
 
 /** Says so if such a command has run between the start of a revision and the copies of its data. */

@@ -15,11 +15,18 @@ import { hasCheckpoint } from '../data/revision-data.ts';
  */
 export function dataLeftWarningsOf(view: View, target: Revision): string[] {
   const { stack, summary } = target;
-  if (checkpointsSince(view, stack, summary.revision).length === 0 && !hasOneOffRunSince(view, target)) return [];
+  const since = releaseOf(view, stack, summary.revision);
+  if (checkpointsSince(view, stack, since).length === 0 && !hasOneOffRunSince(view, stack, since)) return [];
   const hint = hasCheckpoint(view, target)
     ? `; ${command('stack', 'history', stack)} shows the checkpoint of revision ${summary.revision}`
     : '';
   return [`the rollback leaves the data as it is, with any migration of a later release${hint}`];
+}
+
+/** The revision that first had the specs of `revision`, which is an earlier one if a rollback has created `revision`. */
+function releaseOf(view: View, stack: string, revision: number): number {
+  const restored = view.get('REVISION', `${stack}/${revision}`)?.summary.restored ?? 0;
+  return restored > 0 && restored < revision ? releaseOf(view, stack, restored) : revision;
 }
 
 /** Warns for each service that returns to an earlier image, as for a rollback to the last revision with that image. */

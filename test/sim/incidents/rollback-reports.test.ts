@@ -85,6 +85,15 @@ for (const line of ['volume move shop_data node1', 'stack checkpoint rm --yes sh
     assert.match(await said(cluster, 'stack rollback shop 1'), /leaves the data as it is.* later release$/m);
   });
 
+for (const line of ['stack rollback shop', 'service rollback shop_web'])
+  test(`\`${line}\` warns of the data if an earlier rollback has created its target`, async (t) => {
+    const cluster = await start(t, migratingAtStart(1));
+    await cluster.deploy(migratingAtStart(2));
+    await said(cluster, 'stack rollback shop');
+    assert.doesNotMatch(await said(cluster, 'stack rollback shop'), /leaves the data/);
+    assert.match(await said(cluster, line), /leaves the data as it is/);
+  });
+
 test('a plain rollback warns of a migration by a one-off command, although no deploy has kept a checkpoint', async (t) => {
   const file = (release: number): object => ({
     services: { db: { image: 'db', volumes: ['data:/data'] }, web: { image: `web:${release}`, depends_on: ['db'] } },
