@@ -58,6 +58,13 @@ export function withoutCopies(record: Checkpoint, obstacle: string): Checkpoint 
   return { ...record, items: record.items.map((item) => (item.name === '' ? item : { ...item, name: '', obstacle })) };
 }
 
+/** The volumes and directories whose data a rollback or a deploy has replaced since the stack was at `revision`. */
+export function sourcesReplacedSince(view: View, stack: string, revision: number): string[] {
+  return checkpointsOf(view, stack)
+    .filter((record) => record.revision >= revision)
+    .flatMap(({ items }) => items.flatMap(({ data, kept }) => (kept === '' ? [] : data.source)));
+}
+
 /** Returns `Revision.beforeFailures` for the stack's next revision, which has these specs. `restored` is 0 unless that is a rollback. */
 export function revisionBeforeFailures(
   view: View,
@@ -65,10 +72,8 @@ export function revisionBeforeFailures(
   specs: readonly ServiceSpec[],
   restored: number,
 ): number | undefined {
-  const [history, records] = [view.lookup('REVISION', 'stack', stack), checkpointsOf(view, stack)];
-  const hasReplacedData = records.some(
-    ({ revision, items }) => revision === history.at(-1)?.summary.revision && items.some(({ kept }) => kept !== ''),
-  );
+  const history = view.lookup('REVISION', 'stack', stack);
+  const hasReplacedData = sourcesReplacedSince(view, stack, history.at(-1)?.summary.revision ?? Infinity).length > 0;
   // A rollback with data also restores any damage that its target had inherited.
   if (hasReplacedData) return view.get('REVISION', `${stack}/${restored}`)?.beforeFailures;
   const healthy = history.findLast(({ summary }) => isVerified(summary));

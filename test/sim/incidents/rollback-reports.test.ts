@@ -94,6 +94,22 @@ for (const line of ['stack rollback shop', 'service rollback shop_web'])
     assert.match(await said(cluster, line), /leaves the data as it is/);
   });
 
+test('the retry of a failed rollback with data succeeds only once the services run on that data', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  const { rows } = cluster.host(2).disk;
+  await cluster.deploy(migratingAtStart(2));
+  rows.set('shop_data', ['migrated']);
+  cluster.programs.set('web:1', { step: (run) => (rows.get('shop_data')?.includes('a') ? undefined : run.exit(1)) });
+  await said(cluster, 'stack rollback shop', 7);
+  await said(cluster, 'stack rollback --with-data shop 1');
+  const text = await said(cluster, 'stack rollback --with-data shop', 7);
+  const retry = /to retry the rollback, run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text);
+  await said(cluster, retry, 7);
+  await said(cluster, retry, 7);
+  rows.set('shop_data', ['a']);
+  await said(cluster, retry);
+});
+
 test('a plain rollback warns of a migration by a one-off command, although no deploy has kept a checkpoint', async (t) => {
   const file = (release: number): object => ({
     services: { db: { image: 'db', volumes: ['data:/data'] }, web: { image: `web:${release}`, depends_on: ['db'] } },
