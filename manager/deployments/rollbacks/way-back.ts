@@ -93,9 +93,10 @@ function hasStartedTask(view: View, { status, createdAtMs }: Deployment): boolea
 function triedImages(view: View, { status, createdAtMs }: Deployment, target: Revision): Service[] {
   return view.lookup('SERVICE', 'stack', status.stack).flatMap((service) => {
     const [tasks, oldImage] = [view.tasksOfService(service.id), imageIn(target, service.spec.name)];
-    const last = tasks.findLast(({ spec }) => !isSameImage(spec.container, oldImage ?? noImage));
-    if (last === undefined || last.createdAtMs < createdAtMs) return [];
-    const tried = { ...service, spec: { ...service.spec, task: last.spec } };
+    const recent = tasks.filter((task) => task.createdAtMs >= createdAtMs);
+    const other = recent.find(({ spec }) => !isSameImage(spec.container, oldImage ?? noImage));
+    if (other === undefined) return [];
+    const tried = { ...service, spec: { ...service.spec, task: other.spec } };
     return hasRunOtherImage(tried, tasks, oldImage) ? tried : [];
   });
 }

@@ -110,6 +110,15 @@ test('the retry of a failed rollback with data succeeds only once the services r
   await said(cluster, retry);
 });
 
+test('an automatic rollback names the checkpoint of a database that the failed release has used', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  await cluster.deploy(migratingAtStart(2));
+  await said(cluster, 'stack rollback --with-data shop 1');
+  await writeFile(`${cluster.directory}/compose.yaml`, JSON.stringify(migratingAtStart(3)));
+  const text = await said(cluster, 'stack deploy --no-resolve-image --rollback-on-failure -c compose.yaml shop', 6);
+  assert.match(text, /may have changed the data.* run: tsctl stack rollback --with-data shop 3/);
+});
+
 test('a plain rollback warns of a migration by a one-off command, although no deploy has kept a checkpoint', async (t) => {
   const file = (release: number): object => ({
     services: { db: { image: 'db', volumes: ['data:/data'] }, web: { image: `web:${release}`, depends_on: ['db'] } },
