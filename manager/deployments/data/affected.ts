@@ -1,6 +1,7 @@
 /** Decides whose data a deploy may change, and which services must stop while data is replaced. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { engineOf } from '../../../proto/model/data/database-upgrades.ts';
+import { isWithin } from '../../../proto/model/images/content.ts';
 import { isUpToDate, mountsOf, occupiesNode, type Service } from '../../../proto/model/index.ts';
 import { isSameImage } from '../../../proto/model/services/rollback-hazard.ts';
 import { hasCompleted, replacesTasks } from '../../orchestrator/index.ts';
@@ -66,6 +67,11 @@ export function causesAmong(
 /** The services that mount one of the sources. */
 export function usersOf(view: View, { services }: StackGraph, isListed: (source: string) => boolean): Service[] {
   return services.filter((service) => dataOf(service, view).some(({ source }) => isListed(source)));
+}
+
+/** The services that mount one of the sources, or a directory above or below it. */
+export function usersOfAny(view: View, graph: StackGraph, sources: readonly string[]): Service[] {
+  return usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
 }
 
 /**

@@ -8,7 +8,6 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { heldSourcesOf, isUnderway } from '../../../proto/model/backups/restore.ts';
 import { asksForUpgrade, upgradeFlagFor } from '../../../proto/model/data/database-upgrades.ts';
 import { filesOf } from '../../../proto/model/data/other-files.ts';
-import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, type Service } from '../../../proto/model/index.ts';
 import { label, readLabel } from '../../../proto/model/labels/table.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -17,7 +16,7 @@ import { explainTurn, requireNoHold } from '../../volumes/hold.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
 import { checkpointsOf, describeCopy } from '../../volumes/kept/index.ts';
 import { lastWorkingOf } from '../stored/stored-stack.ts';
-import { causesAmong, outgoingServices, stopOrder, usersOf } from './affected.ts';
+import { causesAmong, outgoingServices, stopOrder, usersOfAny } from './affected.ts';
 import { changedMounts, describeChange, planCopies, refuseSharedChanges } from './changed-mounts.ts';
 import { planCheckpoint } from './checkpoint-plan.ts';
 import { contains, hasDataAnywhere, itemFor, type LocalCopy } from './local-copies.ts';
@@ -112,7 +111,7 @@ export function planDeployData(
   const offered = copiesData ? [] : changed.filter(({ obstacle }) => obstacle === '');
   const items = [...upgrades.flatMap((one) => one.items), ...(copiesData ? planCopies(view, changed) : [])];
   const carried = items.map(({ from }) => from);
-  const users = usersOf(view, graph, (source) => carried.some((one) => isWithin(source, one) || isWithin(one, source)));
+  const users = usersOfAny(view, graph, carried);
   const order = stopOrder(graph, users);
   requireRestart(view, { users, stopped: order.flat() }, specs, items);
   // A rollback cannot return to the original of a copy while a service still mounts it.
@@ -247,7 +246,7 @@ export function planRollbackData(view: View, target: RollbackTarget, next: reado
   );
   const left = leftBy(view, graph.services, specs).map(leftItem);
   const sources = [...data.saved, ...left].map((one) => one.data.source);
-  const users = usersOf(view, graph, (source) => sources.some((one) => isWithin(source, one) || isWithin(one, source)));
+  const users = usersOfAny(view, graph, sources);
   const order = stopOrder(graph, users);
   const outgoing = outgoingServices(view, stack, next).filter(({ id }) => !order.flat().some((one) => one.id === id));
   requireRestart(view, { users, stopped: [...order.flat(), ...outgoing] }, next, data.saved);

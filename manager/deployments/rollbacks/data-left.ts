@@ -6,6 +6,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 import { checkpointsSince } from '../../volumes/kept/index.ts';
 import { hasOtherImage } from '../data/affected.ts';
+import { sourcesReplacedSince } from '../data/checkpoints.ts';
 import { hasOneOffRunSince } from '../data/one-off-runs.ts';
 import { hasCheckpoint } from '../data/revision-data.ts';
 
@@ -23,10 +24,11 @@ export function dataLeftWarningsOf(view: View, target: Revision): string[] {
   return [`the rollback leaves the data as it is, with any migration of a later release${hint}`];
 }
 
-/** The revision that first had the specs of `revision`, which is an earlier one if a rollback has created `revision`. */
+/** Follows rollbacks without data back to the last revision that had both the specs of `revision` and data that was made for them. */
 function releaseOf(view: View, stack: string, revision: number): number {
   const restored = view.get('REVISION', `${stack}/${revision}`)?.summary.restored ?? 0;
-  return restored > 0 && restored < revision ? releaseOf(view, stack, restored) : revision;
+  const isPlain = restored > 0 && restored < revision && sourcesReplacedSince(view, stack, revision - 1).length === 0;
+  return isPlain ? releaseOf(view, stack, restored) : revision;
 }
 
 /** Warns for each service that returns to an earlier image, as for a rollback to the last revision with that image. */

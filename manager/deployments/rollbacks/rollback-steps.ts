@@ -3,12 +3,11 @@ import type { DeploymentStepInput } from '../../../proto/gen/tallship/v1/Deploym
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { settleMs } from '../../../proto/model/services/wait-rule.ts';
 import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
-import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { extrasOf } from '../../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
 import { withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import { awaitedJobsAmong, graphOf, type View } from '../../store/index.ts';
-import { stopOrder, usersOf } from '../data/affected.ts';
+import { stopOrder, usersOfAny } from '../data/affected.ts';
 import { sourcesReplacedSince } from '../data/checkpoints.ts';
 import { noDataPlan, planRollbackData } from '../data/plan.ts';
 import type { RollbackTarget } from '../data/revision-data.ts';
@@ -109,12 +108,12 @@ export function rollbackSteps(view: View, revision: RollbackTarget, options: Ste
   return { plan, data: [], dataPlan, steps: steps.map(completeStep), optionalServices };
 }
 
-/** The services whose data has been replaced since the last healthy revision. That they worked on other data proves nothing. */
+/** The services whose data has been replaced since the last healthy revision, and their clients. They have worked only on other data. */
 function unprovenOnData(view: View, stack: string): string[] {
-  const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => isVerified(summary));
+  const healthy = view.lookup('REVISION', 'stack', stack).findLast(({ summary }) => summary.status === 'healthy');
   const sources = sourcesReplacedSince(view, stack, healthy?.summary.revision ?? 0);
   if (sources.length === 0) return [];
   const graph = graphOf(view, stack);
-  const users = usersOf(view, graph, (source) => sources.includes(source));
+  const users = usersOfAny(view, graph, sources);
   return stopOrder(graph, users).flatMap((group) => group.map(({ spec }) => spec.name));
 }

@@ -93,11 +93,10 @@ function hasStartedTask(view: View, { status, createdAtMs }: Deployment): boolea
 function triedImages(view: View, { status, createdAtMs }: Deployment, target: Revision): Service[] {
   return view.lookup('SERVICE', 'stack', status.stack).flatMap((service) => {
     const [tasks, oldImage] = [view.tasksOfService(service.id), imageIn(target, service.spec.name)];
-    const recent = tasks.filter((task) => task.createdAtMs >= createdAtMs);
+    const recent = tasks.filter((task) => task.createdAtMs >= createdAtMs && hasStarted(task));
     const other = recent.find(({ spec }) => !isSameImage(spec.container, oldImage ?? noImage));
-    if (other === undefined) return [];
-    const tried = { ...service, spec: { ...service.spec, task: other.spec } };
-    return hasRunOtherImage(tried, tasks, oldImage) ? tried : [];
+    if (other === undefined || oldImage === undefined) return [];
+    return { ...service, spec: { ...service.spec, task: other.spec } };
   });
 }
 

@@ -94,6 +94,14 @@ for (const line of ['stack rollback shop', 'service rollback shop_web'])
     assert.match(await said(cluster, line), /leaves the data as it is/);
   });
 
+test('a plain rollback does not warn of a migration that a rollback with data has undone', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  await cluster.deploy(migratingAtStart(2));
+  await said(cluster, 'stack rollback --with-data shop 1');
+  await cluster.tsctl('service update --env-add A=1 shop_web');
+  assert.doesNotMatch(await said(cluster, 'stack rollback shop 3'), /leaves the data/);
+});
+
 test('the retry of a failed rollback with data succeeds only once the services run on that data', async (t) => {
   const cluster = await start(t, migratingAtStart(1));
   const { rows } = cluster.host(2).disk;
@@ -105,6 +113,7 @@ test('the retry of a failed rollback with data succeeds only once the services r
   const text = await said(cluster, 'stack rollback --with-data shop', 7);
   const retry = /to retry the rollback, run: tsctl (.*)/.exec(text)?.[1] ?? assert.fail(text);
   await said(cluster, retry, 7);
+  await cluster.deploy(migratingAtStart(1), { flags: '--timeout 20s', code: 5 });
   await said(cluster, retry, 7);
   rows.set('shop_data', ['a']);
   await said(cluster, retry);
