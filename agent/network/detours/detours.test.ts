@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { Socket, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { openSocket, runOrThrow, sendEchoes } from '../../host/index.ts';
 import { TestLab, ask, eventually, type TestHost } from '../testing/lab.ts';
@@ -220,8 +221,16 @@ describe('with encryption', { skip }, () => {
     await announce({ all: true });
     await expectAllUp();
     await shell(lab.router, 'iptables -t mangle -A FORWARD -p udp ! --dport 4790');
+    const expectNoClearPacket = async (): Promise<void> =>
+      assert.match(await shell(lab.router, 'iptables-save -c -t mangle'), /^\[0:0\] -A FORWARD/m);
+    // Let the probes end that began before the encryption.
+    await eventually(async () => {
+      await shell(lab.router, 'iptables -t mangle -Z');
+      await sleep(5000);
+      await expectNoClearPacket();
+    }, limitMs);
     await outlastDeadLink(() => cutLink(lab, 1, 2));
-    assert.match(await shell(lab.router, 'iptables-save -c -t mangle'), /^\[0:0\] -A FORWARD/m);
+    await expectNoClearPacket();
     assert.equal(await shell(host(3).namespace, 'ss -Huln sport = :4789'), '');
   });
 });
