@@ -27,7 +27,8 @@ test('only builds of one scope share cached steps and cache mounts', async () =>
 test("a scoped build cannot read the node's other images", async () => {
   await images.tag('base', 'blog-web');
   const contexts = new Map([['alias', 'blog-web']]);
-  for (const name of ['blog-web', 'alias', images.inspect('base').id.slice(7, 19)]) {
+  // A short ID can consist of digits alone, which `--from` takes for the number of a stage.
+  for (const name of ['blog-web', 'alias', images.inspect('base').id.slice(7, 55)]) {
     for (const dockerfile of [
       `FROM ${name}`,
       `FROM base\nCOPY --from=${name} /etc/passwd /`,
