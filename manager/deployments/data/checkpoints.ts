@@ -77,8 +77,13 @@ export function revisionBeforeFailures(
   // A rollback with data also restores any damage that its target had inherited.
   if (hasReplacedData) return view.get('REVISION', `${stack}/${restored}`)?.beforeFailures;
   const healthy = history.findLast(({ summary }) => isVerified(summary));
-  // Prefer the inherited revision, because the healthy one's own checkpoint may already be damaged.
-  const candidates = [healthy?.beforeFailures, healthy === history.at(-1) ? undefined : healthy?.summary.revision];
+  // Prefer the inherited revision, because the healthy one's own checkpoint may already be damaged. A release that a rollback leaves has
+  // failed its user, even if it was healthy.
+  const candidates = [
+    healthy?.beforeFailures,
+    healthy === history.at(-1) ? undefined : healthy?.summary.revision,
+    restored || undefined,
+  ];
   const number = candidates.find((one) => hasCopiesFor(view, stack, one));
   // A new image that works has accepted the data as it is.
   const isNewRelease = view
@@ -180,8 +185,8 @@ export function earlierWaysBackOf(view: View, stack: string): string[] {
 }
 
 /**
- * The revisions before and after each checkpoint with copies, and those that a rollback with data reads on the ways back to the last
- * `healthy` one.
+ * The revisions before and after each checkpoint with copies or with data that was set aside, and those that a rollback with data reads on
+ * the ways back to the last `healthy` one.
  */
 export function revisionsOfCheckpoints(view: View, stack: string, healthy: Revision | undefined): number[] {
   const all = checkpointsOf(view, stack);
@@ -189,7 +194,10 @@ export function revisionsOfCheckpoints(view: View, stack: string, healthy: Revis
     const last = Math.max(target - 1, ...checkpointsFor(all, target).map((one) => one.revision));
     return Array.from({ length: last - target + 1 }, (_, at) => target + at);
   });
-  return [...all.filter(hasCopies).flatMap(({ revision }) => [revision, revision + 1]), ...ways];
+  const isSetAside = ({ kept, copyId = '' }: CheckpointItem): boolean =>
+    kept !== '' && view.get('KEPT_COPY', copyId)?.revision !== undefined;
+  const restorable = all.filter((one) => hasCopies(one) || one.items.some(isSetAside));
+  return [...restorable.flatMap(({ revision }) => [revision, revision + 1]), ...ways];
 }
 
 /** For each volume or directory, the first checkpoint since `target` that has a copy of it. */

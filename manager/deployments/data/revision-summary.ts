@@ -118,6 +118,6 @@ export function earlierFailureWarnings(
   if (earlier === undefined || !hasCheckpoint(view, earlier)) return [];
   const rollback = command('stack', 'rollback', '--with-data', stack, String(beforeFailures));
   return [
-    `revision ${revision} has the data that an earlier failed release left; for the data from before that release, run ${rollback}, which sets the later writes aside`,
+    `revision ${revision} has the data that a failed or rolled back release left; for the data from before that release, run ${rollback}, which sets the later writes aside`,
   ];
 }

@@ -241,7 +241,7 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     const failing = { ...migrated('1'), migrate: { image: 'job:1', command: ['fail'], depends_on: ['db'] } };
     const before = shop.read('shop_data');
     await shop.deploy({ ...migrated('1'), static: { image: 'static', command: ['fail'] } }, '', 1);
-    assert.doesNotMatch(await shop.deploy(failing, '--rollback-on-failure', 6), /earlier failed release/);
+    assert.doesNotMatch(await shop.deploy(failing, '--rollback-on-failure', 6), /failed or rolled back release/);
     shop.write('shop_data', 'damaged');
     await shop.run('service update --env-add DEBUG=1 shop_static');
     await shop.deploy(migrated('1'));
@@ -258,7 +258,7 @@ describe('a rollback with data, after an unusual history', { concurrency: 4 }, (
     );
     await shop.run('stack rollback --with-data shop 1');
     assert.equal(shop.read('shop_data'), before);
-    assert.doesNotMatch(await shop.deploy(failing, '', 1), /earlier failed release/);
+    assert.doesNotMatch(await shop.deploy(failing, '', 1), /failed or rolled back release/);
   });
 
   it('keeps more than 10 revisions if the way back from a failed migration needs them', async (t) => {

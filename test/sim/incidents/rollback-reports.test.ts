@@ -102,6 +102,36 @@ test('a plain rollback does not warn of a migration that a rollback with data ha
   assert.doesNotMatch(await said(cluster, 'stack rollback shop 3'), /leaves the data/);
 });
 
+test('a rollback with data names the older checkpoint if its own has the migration of a release that was rolled back', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  const { rows } = cluster.host(2).disk;
+  await cluster.deploy(migratingAtStart(2));
+  rows.set('shop_data', ['migrated']);
+  await said(cluster, 'stack rollback shop');
+  await cluster.deploy(migratingAtStart(4));
+  const text = await said(cluster, 'stack rollback --with-data shop');
+  assert.deepEqual(rows.get('shop_data'), ['migrated']);
+  await said(cluster, /from before that release, run `tsctl (.*?)`/.exec(text)?.[1] ?? assert.fail(text));
+  assert.deepEqual(rows.get('shop_data'), ['a']);
+});
+
+test('the printed undo of a rollback with data works after the history has dropped other revisions', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  const { rows } = cluster.host(2).disk;
+  await cluster.deploy(migratingAtStart(2));
+  await cluster.tsctl('service update --env-add A=0 shop_web');
+  await cluster.deploy(migratingAtStart(2));
+  rows.set('shop_data', ['a', 'later']);
+  const text = await said(cluster, 'stack rollback --with-data shop 1');
+  for (let count = 0; count < 25; count++) {
+    await cluster.tsctl(`service update --env-add A=${count} shop_web`);
+    await cluster.deploy(migratingAtStart(1));
+  }
+  assert.equal(cluster.view().get('REVISION', 'shop/9'), undefined);
+  await said(cluster, /undo.* run:? `?tsctl ([^`\n]*)/.exec(text)?.[1] ?? assert.fail(text));
+  assert.deepEqual(rows.get('shop_data'), ['a', 'later']);
+});
+
 test('the retry of a failed rollback with data succeeds only once the services run on that data', async (t) => {
   const cluster = await start(t, migratingAtStart(1));
   const { rows } = cluster.host(2).disk;

@@ -39,8 +39,9 @@ export interface RevisionInput {
    */
   'awaitedJobs'?: (string)[];
   /**
-   * If this revision runs the old images on data that failed releases have left: the revision whose checkpoint predates those releases. A
-   * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
+   * If this revision runs the old images on data that failed or rolled back releases have left: the revision whose checkpoint predates
+   * those releases. A revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy
+   * revision.
    */
   'beforeFailures'?: (number);
   /**
@@ -84,8 +85,9 @@ export interface Revision {
    */
   'awaitedJobs': (string)[];
   /**
-   * If this revision runs the old images on data that failed releases have left: the revision whose checkpoint predates those releases. A
-   * revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy revision.
+   * If this revision runs the old images on data that failed or rolled back releases have left: the revision whose checkpoint predates
+   * those releases. A revision can be healthy on damaged data, so that one and its checkpoint are kept while this one is the last healthy
+   * revision.
    */
   'beforeFailures'?: (number);
   /**
