@@ -26,6 +26,8 @@ export function applyDecision(draft: DeploymentDraft, decision: Exclude<Decision
       // A wait that is repeated after a prune finds the same warnings.
       draft.warn(decision.warnings.filter((one) => !draft.deployment.status.warnings.includes(one)));
       return draft.next();
+    case 'requestProbes':
+      return draft.set({ probeRequestedAtMs: draft.tx.nowMs });
     case 'explainWait':
       return draft.setStatus({ progress: [decision.line] });
     case 'skipOptional':

@@ -19,11 +19,18 @@ import {
 import { isAutomaticRollback, isRelease, isRollback, kindOf } from '../../proto/model/stacks/deployment.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
-import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
+import { awaitsVerdict, hasReported, lacksProbeRequest, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { predatesRestore } from './data/replaced.ts';
 import { assessFirstRequests, type Requests } from './routes/first-requests.ts';
-import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes/routes.ts';
+import {
+  disprovedRevision,
+  hasChangeBehindRoute,
+  hasOldRouteDown,
+  routesBefore,
+  routesDown,
+  successorDeadline,
+} from './routes/routes.ts';
 import { awaitsOldTasks } from './services/release.ts';
 import { assessCrashes } from './waits/crashes.ts';
 import { awaitedJob } from './waits/job-wait.ts';
@@ -65,6 +72,7 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       readonly hasRouteDown?: boolean;
     }
+  | { readonly type: 'requestProbes' }
   | { readonly type: 'explainWait'; readonly line: WaitProgress }
   | { readonly type: 'skipOptional'; readonly names: readonly string[]; readonly warnings: readonly string[] }
   | {
@@ -254,8 +262,11 @@ function decideConverged(
   const progress = all.map(({ shown }) => shown);
   const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
   const awaitReport = (limitMs: number): Decision => ({ type: 'wait', untilMs: limitMs, stable, awaitsReport: true });
+  const isProbed = (deployment.probeRequestedAtMs ?? -Infinity) >= stable.sinceMs;
+  if (down !== undefined && !isProbed && hasChangeBehindRoute(view, all)) return { type: 'requestProbes' };
   const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
-  const isReported = down === undefined || moment.proxies().every(hasReported);
+  const isReported =
+    down === undefined || moment.proxies().every((one) => hasReported(one) && !lacksProbeRequest(deployment, one));
   if (!isReported && nowMs < reportedMs) return awaitReport(reportedMs);
   const conditions = all.map(({ condition }) => condition);
   if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, conditions), moment.proxies()))

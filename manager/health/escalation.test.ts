@@ -77,7 +77,15 @@ test('a domain that was served unchecked is announced when it fails by itself', 
   await setIngressNode('c', 'READY');
   await notified.expect(20_000, []);
   const faults = [{ taskId: 'a', routes: ['shop.test'], reason: 'HTTP 500', isUnreachable: false, failedRequests: 20 }];
-  const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
+  const tasks = {
+    faults,
+    suspects: [],
+    servedRoutes: ['shop.test'],
+    flaws: [],
+    drops: [],
+    newTaskIds: [],
+    probeRequestIds: [],
+  };
   for (const id of 'abc') notified.reportProxy(id, { tasks });
   await notified.expect(29_000, []);
   await notified.expect(1000, ['ended node-down c', 'started domain-failing web']);

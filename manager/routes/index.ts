@@ -39,3 +39,4 @@ export {
   type PastReports,
   type Report,
 } from './request-history.ts';
+export { lacksProbeRequest, probeRequestIdOf } from './probe-requests.ts';

@@ -124,8 +124,8 @@ export class TaskHealth {
   }
 
   /**
-   * Treats the task as new and probes it again. Call this when different clients begin to reach the task, as after maintenance mode. The
-   * task keeps its current health until the probe has a result.
+   * Treats the task as new and probes it again. Call this when different clients begin to reach the task, as after maintenance mode, or
+   * when a service behind it has changed. The task keeps its current health until the probe has a result.
    */
   renew(): void {
     this.#addedAtMs = this.#options.clock.now();

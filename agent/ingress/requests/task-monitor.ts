@@ -30,6 +30,7 @@ interface Watched {
   readonly target: ProbeTarget & { isInMaintenance: boolean; site: Site };
   /** A key that changes when different clients begin to reach the task, for example after maintenance or a rename. */
   readonly role: string;
+  readonly probeRequestId: string | undefined;
   readonly health: TaskHealth;
 }
 
@@ -47,6 +48,7 @@ export class TaskMonitor {
   #rotations = new Map<string, { readonly rotation: TaskRotation; readonly isCompared: boolean }>();
   /** For each backend, the longest time that a task needed to pass its first probe. */
   readonly #startsMs = new Map<string, number>();
+  #probeRequestIds: string[] = [];
 
   constructor(options: TaskMonitorOptions) {
     this.#options = options;
@@ -60,6 +62,7 @@ export class TaskMonitor {
     const unused = new Set(this.#watched.values().map(({ health }) => health));
     const knownIds = new Set(this.#watched.values().map(({ taskId }) => taskId));
     this.#watched = new Map();
+    this.#probeRequestIds = [...new Set(services.flatMap(({ probeRequestId }) => probeRequestId ?? []))];
     for (const { id: taskId, serviceId, address, port } of servers) {
       const {
         routes = [],
@@ -69,6 +72,7 @@ export class TaskMonitor {
         protocol = 'TASK_PROTOCOL_HTTP',
         rules,
         standby,
+        probeRequestId,
       } = backends.get(serviceId) ?? {};
       if (routes.length === 0) continue;
       const withTls = redirect ? 'redirect' : 'optional';
@@ -79,7 +83,8 @@ export class TaskMonitor {
       const found = before.get(identityOf(taskId, target));
       const known = found !== undefined && unused.delete(found.health) ? found : undefined;
       if (known !== undefined) Object.assign(known.target, { isInMaintenance, site });
-      if (known !== undefined && known.role !== role) known.health.renew();
+      const isRequested = probeRequestId !== undefined && probeRequestId !== known?.probeRequestId;
+      if (known?.role !== role || isRequested) known?.health.renew();
       // A task of a backend that is new to this proxy may have been running for long, so its first probe says nothing about its start.
       const isStarting = this.#rotations.has(serviceId) && !knownIds.has(taskId);
       const probed = known ?? { target, health: this.#watch(target, serviceId, isStarting) };
@@ -88,6 +93,7 @@ export class TaskMonitor {
         taskId,
         backendId: serviceId,
         role,
+        probeRequestId,
         routes: routes.map(formatRoute),
       });
     }
@@ -170,7 +176,16 @@ export class TaskMonitor {
     const answers = all.flatMap(({ taskId, health }) => health.answers.map((answer) => ({ taskId, ...answer })));
     const goodRoutes = [...new Set(answers.flatMap(({ route, reason }) => (reason === undefined ? route : [])))];
     const bad = answers.flatMap(({ reason, ...answer }) => (reason === undefined ? [] : { ...answer, reason }));
-    return { faults, suspects, flaws, drops, servedRoutes: [...served], newTaskIds, answers: { goodRoutes, bad } };
+    return {
+      faults,
+      suspects,
+      flaws,
+      drops,
+      servedRoutes: [...served],
+      newTaskIds,
+      answers: { goodRoutes, bad },
+      probeRequestIds: this.#probeRequestIds,
+    };
   }
 
   #watch(target: ProbeTarget, backendId: string, isStarting: boolean): TaskHealth {

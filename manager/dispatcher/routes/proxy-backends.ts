@@ -13,7 +13,7 @@ import { isFinal, optionsOf, type Service, type Task } from '../../../proto/mode
 import { ingressNetworkOf } from '../../../proto/model/routes/ingress-nodes.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import { ownerOf, portOfTask, releaseOf, type ActiveRoute } from '../../../proto/model/routes/routes.ts';
-import { loginsOf } from '../../routes/index.ts';
+import { loginsOf, probeRequestIdOf } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { isServing } from './readiness.ts';
 
@@ -52,7 +52,7 @@ interface Described {
   /** A key for the route that is unique within its service. */
   readonly key: string;
   readonly route: IngressService['routes'][number];
-  readonly shared: Omit<IngressService, 'id' | 'name' | 'stack' | 'routes' | 'canary'>;
+  readonly shared: Omit<IngressService, 'id' | 'name' | 'stack' | 'routes' | 'canary' | 'probeRequestId'>;
   readonly targets: readonly Target[];
   readonly isPlain: boolean;
   readonly isStandby: boolean;
@@ -79,13 +79,16 @@ export function backendsOf(view: View, service: Service, routes: readonly Active
     ({ shared, isStandby, targets }) =>
       JSON.stringify([shared, isStandby, targets.map(({ task, port }) => [task.id, port])]),
   );
+  const stack = ownerOf(service.spec);
+  const probeRequestId = probeRequestIdOf(view, stack);
+  const common = { name: service.spec.name, stack, canary, ...(probeRequestId !== undefined && { probeRequestId }) };
   return [...groups.values()].flatMap(([first, ...others], index) => {
     if (first === undefined) return [];
     const id = index === 0 ? service.id : `${service.id}.${hash('sha256', first.key).slice(0, 10)}`;
     const own = [first, ...others].map(({ route }) => route);
     const routing = first.isStandby ? { routes: [], standby: { routes: own } } : { routes: own };
     return {
-      service: { id, name: service.spec.name, stack: ownerOf(service.spec), ...routing, ...first.shared, canary },
+      service: { id, ...common, ...routing, ...first.shared },
       servers: serversOf(id, first.targets),
     };
   });

@@ -51,6 +51,8 @@ export class ProxyFeed {
         this.routesTo(event.object.id) || hostsOf(event.object).length + ingressPortsOf(event.object.spec).length > 0;
       this.#noteService(event.object.id);
     }
+    if (event.kind === 'DEPLOYMENT' && event.object.probeRequestedAtMs !== event.previous?.probeRequestedAtMs)
+      for (const { id } of view.lookup('SERVICE', 'stack', event.object.status.stack)) this.#noteService(id);
     if (event.kind === 'SECRET')
       for (const [id, routes] of this.#routes)
         if (routes.some(({ passwordSecret }) => passwordSecret === event.object.spec.name)) this.#noteService(id);

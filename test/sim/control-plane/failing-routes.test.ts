@@ -72,6 +72,7 @@ async function start(t: TestContext, first = site('v1')) {
         flaws: [],
         drops: [],
         newTaskIds: [],
+        probeRequestIds: servers().flatMap(({ backend }) => backend.probeRequestId ?? []),
         ...proxies.visitors(at),
       };
       const tasks = connected && at < proxies.reporting && { tasks: findings };

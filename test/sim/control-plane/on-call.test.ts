@@ -406,7 +406,15 @@ test('a task that its own node cannot connect to hangs, and one that only others
   await cluster.update(task.serviceId, (spec) => ({ ...spec, update: { ...spec.update, order: 'START_FIRST' } }));
   const reason = 'the proxy cannot connect to port 80: connection timed out';
   const faults = [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable: true, failedRequests: 0 }];
-  const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
+  const tasks = {
+    faults,
+    suspects: [],
+    servedRoutes: ['shop.test'],
+    flaws: [],
+    drops: [],
+    newTaskIds: [],
+    probeRequestIds: [],
+  };
   for (const { nodeId } of cluster.agents) if (nodeId !== task.nodeId) notified.reportProxy(nodeId, { tasks });
   await cluster.clock.advance(1000);
   assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');
@@ -421,7 +429,7 @@ test('a site whose only task hangs is not referred to its log, unless its databa
   const { id: taskId } = tasksOf('web').find(isServing) ?? assert.fail();
   const hang = { kind: 'ROUTE_FAULT_STALLED', reason: 'the task does not respond within 10 s' } as const;
   const faults = [{ taskId, routes: ['shop.test'], ...hang, isUnreachable: false, failedRequests: 0 }];
-  const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
+  const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [], probeRequestIds: [] };
   for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
   await cluster.clock.advance(1000);
   assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');

@@ -267,7 +267,15 @@ test('errors from a broken link are one entry, which does not blame the applicat
   const entry = (kind: string) => notified.problems().find((one) => one.kind === kind) ?? assert.fail(kind);
   const reason = 'the proxy cannot connect to port 80: connection timed out';
   const faults = [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable: true, failedRequests: 0 }];
-  const tasks = { faults, suspects: [], servedRoutes: ['shop.test'], flaws: [], drops: [], newTaskIds: [] };
+  const tasks = {
+    faults,
+    suspects: [],
+    servedRoutes: ['shop.test'],
+    flaws: [],
+    drops: [],
+    newTaskIds: [],
+    probeRequestIds: [],
+  };
   notified.reportProxy(nodeId, { tasks });
   assert.deepEqual(await visit(70, { ok: 4, failed: 2 }), ['domain-failing']);
   assert.match(entry('domain-failing').cause, /connection timed out/);

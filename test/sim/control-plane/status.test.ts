@@ -25,7 +25,15 @@ function site(image: string, more: ServiceSpecInput = {}): ServiceSpecInput {
 }
 
 /** A healthy cluster that serves `shop.test`. */
-const noFindings = { faults: [], suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
+const noFindings = {
+  faults: [],
+  suspects: [],
+  servedRoutes: [],
+  flaws: [],
+  drops: [],
+  newTaskIds: [],
+  probeRequestIds: [],
+};
 
 async function start(t: TestContext) {
   const stack = await Stack.start(t);

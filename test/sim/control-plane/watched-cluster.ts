@@ -75,7 +75,7 @@ export async function startSite(t: TestContext, replicas = 1) {
       isUnreachable,
       failedRequests: 0,
     }));
-    const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
+    const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [], probeRequestIds: [] };
     for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
     await cluster.clock.advance(1000);
   };

@@ -87,6 +87,10 @@ export interface DeploymentInput {
    * See SubmitDeploymentRequest.only_sources.
    */
   'onlySources'?: (string)[];
+  /**
+   * When the deployment last asked the proxies to probe the stack's routes again.
+   */
+  'probeRequestedAtMs'?: (number | string | Long);
 }
 
 /**
@@ -167,4 +171,8 @@ export interface Deployment {
    * See SubmitDeploymentRequest.only_sources.
    */
   'onlySources': (string)[];
+  /**
+   * When the deployment last asked the proxies to probe the stack's routes again.
+   */
+  'probeRequestedAtMs'?: (number);
 }

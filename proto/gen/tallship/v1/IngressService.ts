@@ -46,6 +46,10 @@ export interface IngressServiceInput {
    * Set instead of `routes` while another service or version still serves these routes. The servers are probed, but get no requests.
    */
   'standby'?: (_tallship_v1_StandbyRoutesInput);
+  /**
+   * A new value asks the proxy to probe the servers again, because a deployment has changed other services of their stack.
+   */
+  'probeRequestId'?: (string);
 }
 
 /**
@@ -88,4 +92,8 @@ export interface IngressService {
    * Set instead of `routes` while another service or version still serves these routes. The servers are probed, but get no requests.
    */
   'standby'?: (_tallship_v1_StandbyRoutes);
+  /**
+   * A new value asks the proxy to probe the servers again, because a deployment has changed other services of their stack.
+   */
+  'probeRequestId'?: (string);
 }

@@ -31,6 +31,10 @@ export interface TaskFindingsInput {
    */
   'drops'?: (_tallship_v1_TaskFaultInput)[];
   'answers'?: (_tallship_v1_ProbeAnswersInput);
+  /**
+   * The values of `IngressService.probe_request_id` that these findings take into account.
+   */
+  'probeRequestIds'?: (string)[];
 }
 
 /**
@@ -60,4 +64,8 @@ export interface TaskFindings {
    */
   'drops': (_tallship_v1_TaskFault)[];
   'answers'?: (_tallship_v1_ProbeAnswers);
+  /**
+   * The values of `IngressService.probe_request_id` that these findings take into account.
+   */
+  'probeRequestIds': (string)[];
 }

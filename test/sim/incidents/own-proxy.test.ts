@@ -1,0 +1,56 @@
+/** A project whose domain leads to its own nginx, which a release of the app leaves unchanged. Nobody visits the site. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { site } from './compose.ts';
+import { Installation } from './installation.ts';
+
+const shop = (app: string): object => ({
+  services: { nginx: site('nginx', {}, { depends_on: ['app'] }), app: { image: app } },
+});
+
+/** `statusOf` says what an image of the app answers, and nginx passes that on. */
+async function start(t: TestContext, statusOf: (image: string, ageMs: number) => number): Promise<Installation> {
+  const cluster = await Installation.start(t);
+  let app = { image: '', ageMs: 0 };
+  for (const image of ['v1', 'v2']) cluster.programs.set(image, { step: ({ ageMs }) => void (app = { image, ageMs }) });
+  cluster.programs.set('nginx', { respond: () => ({ status: statusOf(app.image, app.ageMs), durationMs: 5 }) });
+  await cluster.deploy(shop('v1'));
+  await cluster.wait(600_000);
+  return cluster;
+}
+
+for (const status of [500, 404])
+  test(`a release that answers ${status} behind an unchanged nginx is rolled back`, async (t) => {
+    const cluster = await start(t, (image) => (image === 'v2' ? status : 200));
+    await cluster.deploy(shop('v2'), { flags: '--rollback-on-failure', code: 6 });
+    assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+  });
+
+test('a rollback fails if the old app cannot serve the migrated data behind an unchanged nginx', async (t) => {
+  let isMigrated = false;
+  const cluster = await start(t, (image) => (image === 'v1' && isMigrated ? 500 : 200));
+  await cluster.deploy(shop('v2'));
+  isMigrated = true;
+  const { code, stderr } = await cluster.type('tsctl stack rollback shop');
+  assert.equal(code, 7, stderr);
+  assert.match(stderr, /shop\.test is down.* 500/);
+});
+
+test('a deploy waits for an app that starts slowly behind an unchanged nginx', async (t) => {
+  let lastStatus = 0;
+  const cluster = await start(t, (image, ageMs) => (lastStatus = image === 'v2' && ageMs < 40_000 ? 502 : 200));
+  lastStatus = 0;
+  await cluster.deploy(shop('v2'), { flags: '--rollback-on-failure' });
+  assert.equal(lastStatus, 200);
+});
+
+test('the second probe of nginx does not hold up a good release', async (t) => {
+  const cluster = await start(t, () => 200);
+  await cluster.deploy(shop('v2'));
+  const { probeRequestedAtMs = 0, updatedAtMs } =
+    cluster
+      .view()
+      .list('DEPLOYMENT')
+      .find(({ status }) => status.number === 2) ?? assert.fail();
+  assert.ok(updatedAtMs - probeRequestedAtMs < 1000, `${updatedAtMs - probeRequestedAtMs} ms`);
+});
