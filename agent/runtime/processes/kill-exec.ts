@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { sleep } from '../../../proto/base/index.ts';
 import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { signalProcess } from '../../host/index.ts';
 import type { Context } from '../context.ts';
@@ -7,6 +8,8 @@ import type { ExecSession } from './exec.ts';
 
 /** The most scans for processes that were forked during the scan before. */
 const scansMax = 20;
+/** The pause in which a process can finish its `fork` or `execve` on a busy host, if a scan has found nothing else to do. */
+const pauseMs = 25;
 const readsAtOnce = 8;
 
 interface ProcessInfo {
@@ -17,7 +20,8 @@ interface ProcessInfo {
   readonly isMarked: boolean;
   /** False for a zombie, and in the middle of an `execve`. The environment of such a process reads as empty. */
   readonly isKnown: boolean;
-  readonly isZombie: boolean;
+  /** Whether the process is stopped or a zombie, and so cannot fork. */
+  readonly isIdle: boolean;
 }
 
 /**
@@ -27,25 +31,30 @@ interface ProcessInfo {
 export async function killExec(context: Context, session: ExecSession): Promise<void> {
   // Wait for the PID, because on a busy host a time limit can pass before the command has started.
   await session.begun;
-  const stopped = new Set<number>();
-  const earlierZombies = new Set<number>();
+  const signaled = new Set<number>();
+  /** The processes that an earlier scan has found stopped or ended. Their children are in the list of every later scan. */
+  const idle = new Set<number>();
   try {
     for (let scan = 0; scan < scansMax; scan += 1) {
       const pids = await processIds(context, session.entry);
       const processes = await mapLimited(pids, readsAtOnce, (pid) => describeProcess(pid, session.marker));
-      const found = membersOf(processes.flat(), session).difference(stopped);
-      // A process that could not be read may be a member, or may have forked one before it exited. The children of a zombie from
-      // an earlier scan were already in this scan's list.
-      const isComplete = processes.every(([one]) => one !== undefined && (one.isKnown || earlierZombies.has(one.pid)));
+      const found = membersOf(processes.flat(), session).difference(signaled);
+      // A process that could not be read may be a member, or may have forked one before it exited. A member finishes a `fork` that it
+      // had begun before the signal.
+      const isComplete = processes.every(
+        ([one]) => one !== undefined && (idle.has(one.pid) || (one.isKnown && !signaled.has(one.pid))),
+      );
       if (found.size === 0 && isComplete) return;
-      for (const { pid, isZombie } of processes.flat()) if (isZombie) earlierZombies.add(pid);
+      const idleCount = idle.size;
+      for (const { pid, isIdle } of processes.flat()) if (isIdle) idle.add(pid);
       for (const pid of found) {
-        stopped.add(pid);
+        signaled.add(pid);
         signalProcess(pid, 'SIGSTOP');
       }
+      if (found.size === 0 && idle.size === idleCount) await sleep(context.clock, pauseMs);
     }
   } finally {
-    for (const pid of stopped) signalProcess(pid, 'SIGKILL');
+    for (const pid of signaled) signalProcess(pid, 'SIGKILL');
   }
 }
 
@@ -77,5 +86,6 @@ async function describeProcess(pid: number, marker: string): Promise<ProcessInfo
   const hasNoVariables = environmentEnd !== '0' && environmentStart === environmentEnd;
   const isKnown = environment !== '' || hasNoVariables;
   const isMarked = environment.split('\0').includes(marker);
-  return [{ pid, parent: Number(parent), session: Number(session), isMarked, isKnown, isZombie: state === 'Z' }];
+  const isIdle = state === 'T' || state === 'Z';
+  return [{ pid, parent: Number(parent), session: Number(session), isMarked, isKnown, isIdle }];
 }
