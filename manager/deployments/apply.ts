@@ -27,7 +27,7 @@ export function applyDecision(draft: DeploymentDraft, decision: Exclude<Decision
       draft.warn(decision.warnings.filter((one) => !draft.deployment.status.warnings.includes(one)));
       return draft.next();
     case 'requestProbes':
-      return draft.set({ probeRequestedAtMs: draft.tx.nowMs });
+      return draft.set({ probeRequestId: decision.id });
     case 'explainWait':
       return draft.setStatus({ progress: [decision.line] });
     case 'skipOptional':

@@ -19,18 +19,12 @@ import {
 import { isAutomaticRollback, isRelease, isRollback, kindOf } from '../../proto/model/stacks/deployment.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
-import { awaitsVerdict, hasReported, lacksProbeRequest, recoveryMs } from '../routes/index.ts';
+import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { predatesRestore } from './data/replaced.ts';
 import { assessFirstRequests, type Requests } from './routes/first-requests.ts';
-import {
-  disprovedRevision,
-  hasChangeBehindRoute,
-  hasOldRouteDown,
-  routesBefore,
-  routesDown,
-  successorDeadline,
-} from './routes/routes.ts';
+import { awaitsProbeRequest, frontServicesOf, nextProbeRequestId } from './routes/probes.ts';
+import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes/routes.ts';
 import { awaitsOldTasks } from './services/release.ts';
 import { assessCrashes } from './waits/crashes.ts';
 import { awaitedJob } from './waits/job-wait.ts';
@@ -72,7 +66,7 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       readonly hasRouteDown?: boolean;
     }
-  | { readonly type: 'requestProbes' }
+  | { readonly type: 'requestProbes'; readonly id: string }
   | { readonly type: 'explainWait'; readonly line: WaitProgress }
   | { readonly type: 'skipOptional'; readonly names: readonly string[]; readonly warnings: readonly string[] }
   | {
@@ -148,23 +142,27 @@ function waitForJob(deployment: Deployment, job: Task, { nowMs, leaderSinceMs }:
 
 /**
  * Decides to record which routes work before the deployment changes anything. A new leader first waits briefly, because it knows nothing
- * about the routes until a proxy reports.
+ * about the routes until a proxy reports. So does a deployment that has asked for new probes.
  */
 function noteRoutes(
   view: View,
-  { status }: Deployment,
+  deployment: Deployment,
   routes: RouteNames,
   { nowMs, leaderSinceMs, proxies }: Moment,
 ): Decision {
   const live = proxies();
-  if (live.length === 0 || live.some(hasReported) || nowMs >= leaderSinceMs + probeWaitMs)
-    return { type: 'noteRoutes', routes, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
-  return {
-    type: 'wait',
-    untilMs: leaderSinceMs + probeWaitMs,
-    stable: { key: '', sinceMs: nowMs },
-    awaitsReport: true,
-  };
+  const { status, steps, stepStartedAtMs } = deployment;
+  const fronts = steps.flatMap((step) => (verifiesSpecs(deployment, step) ? frontServicesOf(view, step) : []));
+  const requestId = fronts.length > 0 ? nextProbeRequestId(deployment) : undefined;
+  if (requestId !== undefined) return { type: 'requestProbes', id: requestId };
+  const tasks = fronts.flatMap(({ id }) => view.tasksOfService(id));
+  const isProbing = awaitsProbeRequest(view, deployment, live) || awaitsVerdict(tasks, live);
+  const untilMs = Math.max(
+    live.length === 0 || live.some(hasReported) ? 0 : leaderSinceMs + probeWaitMs,
+    isProbing ? stepStartedAtMs + probeWaitMs : 0,
+  );
+  if (nowMs < untilMs) return { type: 'wait', untilMs, stable: { key: '', sinceMs: nowMs }, awaitsReport: true };
+  return { type: 'noteRoutes', routes, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
 }
 
 /** When the current step times out. */
@@ -262,11 +260,13 @@ function decideConverged(
   const progress = all.map(({ shown }) => shown);
   const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
   const awaitReport = (limitMs: number): Decision => ({ type: 'wait', untilMs: limitMs, stable, awaitsReport: true });
-  const isProbed = (deployment.probeRequestedAtMs ?? -Infinity) >= stable.sinceMs;
-  if (down !== undefined && !isProbed && hasChangeBehindRoute(view, all)) return { type: 'requestProbes' };
+  const hasFront = down !== undefined && frontServicesOf(view, step).length > 0;
+  const requestId = hasFront ? nextProbeRequestId(deployment) : undefined;
+  if (requestId !== undefined) return { type: 'requestProbes', id: requestId };
   const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
   const isReported =
-    down === undefined || moment.proxies().every((one) => hasReported(one) && !lacksProbeRequest(deployment, one));
+    down === undefined ||
+    (moment.proxies().every(hasReported) && !awaitsProbeRequest(view, deployment, moment.proxies()));
   if (!isReported && nowMs < reportedMs) return awaitReport(reportedMs);
   const conditions = all.map(({ condition }) => condition);
   if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, conditions), moment.proxies()))

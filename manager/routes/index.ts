@@ -39,4 +39,3 @@ export {
   type PastReports,
   type Report,
 } from './request-history.ts';
-export { lacksProbeRequest, probeRequestIdOf } from './probe-requests.ts';

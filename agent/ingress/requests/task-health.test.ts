@@ -160,6 +160,17 @@ test('a task that gets other visitors keeps its fault, and is in doubt again if 
   assert.deepEqual([await after(1, 3, 1, { dropped: 1 }), health.isNew], [undefined, true]);
 });
 
+test('a renewed task stays new until a probe from after the renewal has ended', async (t) => {
+  const { task, health } = await start(t, 'stalled');
+  health.renew();
+  task.fault = undefined;
+  health.renew();
+  assert.equal(health.isNew, true);
+  task.status = 404;
+  await new Promise(setImmediate);
+  assert.deepEqual([health.isNew, health.failure, health.answers[0]?.status], [false, undefined, 404]);
+});
+
 test('a task that answers 404 has no fault, and is probed often while it starts and rarely afterwards', async (t) => {
   const starting = await start(t, undefined, 0, 404);
   assert.deepEqual([await starting.after(10), starting.health.isNew], [undefined, false]);

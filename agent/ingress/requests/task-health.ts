@@ -72,6 +72,8 @@ export class TaskHealth {
   /** Whether the latest real requests succeeded, which overrules a failed probe. */
   #isOverruled = false;
   #isProbing = false;
+  /** Whether the running probe began before the last call of `renew`. */
+  #isProbeOutdated = false;
   #cancelProbe: (() => void) | undefined;
 
   constructor(options: TaskHealthOptions) {
@@ -129,7 +131,8 @@ export class TaskHealth {
    */
   renew(): void {
     this.#addedAtMs = this.#options.clock.now();
-    this.#isUnprobed = this.#probed === undefined;
+    this.#isUnprobed = true;
+    this.#isProbeOutdated = this.#isProbing;
     void this.#probe();
   }
 
@@ -149,9 +152,11 @@ export class TaskHealth {
     this.#cancelProbe?.();
     this.#cancelProbe = undefined;
     this.#isProbing = true;
+    this.#isProbeOutdated = false;
     const { failure, answers = [] } = await probe({ triesOthers: this.#probed === undefined, signal });
     this.#isProbing = false;
     if (signal.aborted) return;
+    if (this.#isProbeOutdated) return this.#probe();
     this.#probedAtMs = clock.now();
     this.#change(() => {
       const isConfirming = failure !== undefined && this.#unconfirmed === undefined;

@@ -192,16 +192,6 @@ export function routesDown(
   });
 }
 
-/** Whether the deployment has changed another service than one with a domain, so that the proxies have to probe that domain again. */
-export function hasChangeBehindRoute(view: View, assessments: readonly Assessment[]): boolean {
-  const changed = assessments.flatMap(({ condition }) => (condition.unchanged ? [] : condition.name));
-  const hasOtherChange = ({ condition: { name } }: Assessment): boolean => {
-    const service = view.byName('SERVICE', name);
-    return service !== undefined && domainOf(service) !== undefined && changed.some((other) => other !== name);
-  };
-  return clusterVersion(view) >= 7 && assessments.some(hasOtherChange);
-}
-
 /** Describes why a route is not known to serve its visitors, as the predicate of a sentence. Undefined if it is. */
 function describeDoubt({ isDoubtful, doubt }: RouteCheck): string | undefined {
   return isDoubtful ? `is not known to work: ${doubt}` : undefined;

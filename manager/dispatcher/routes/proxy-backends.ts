@@ -13,7 +13,7 @@ import { isFinal, optionsOf, type Service, type Task } from '../../../proto/mode
 import { ingressNetworkOf } from '../../../proto/model/routes/ingress-nodes.ts';
 import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
 import { ownerOf, portOfTask, releaseOf, type ActiveRoute } from '../../../proto/model/routes/routes.ts';
-import { loginsOf, probeRequestIdOf } from '../../routes/index.ts';
+import { loginsOf } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { isServing } from './readiness.ts';
 
@@ -80,7 +80,10 @@ export function backendsOf(view: View, service: Service, routes: readonly Active
       JSON.stringify([shared, isStandby, targets.map(({ task, port }) => [task.id, port])]),
   );
   const stack = ownerOf(service.spec);
-  const probeRequestId = probeRequestIdOf(view, stack);
+  const probeRequestId = view
+    .lookup('DEPLOYMENT', 'stack', stack)
+    .map((one) => one.probeRequestId)
+    .findLast(Boolean);
   const common = { name: service.spec.name, stack, canary, ...(probeRequestId !== undefined && { probeRequestId }) };
   return [...groups.values()].flatMap(([first, ...others], index) => {
     if (first === undefined) return [];

@@ -51,7 +51,7 @@ export class ProxyFeed {
         this.routesTo(event.object.id) || hostsOf(event.object).length + ingressPortsOf(event.object.spec).length > 0;
       this.#noteService(event.object.id);
     }
-    if (event.kind === 'DEPLOYMENT' && event.object.probeRequestedAtMs !== event.previous?.probeRequestedAtMs)
+    if (event.kind === 'DEPLOYMENT' && event.object.probeRequestId !== event.previous?.probeRequestId)
       for (const { id } of view.lookup('SERVICE', 'stack', event.object.status.stack)) this.#noteService(id);
     if (event.kind === 'SECRET')
       for (const [id, routes] of this.#routes)

@@ -44,13 +44,24 @@ test('a deploy waits for an app that starts slowly behind an unchanged nginx', a
   assert.equal(lastStatus, 200);
 });
 
-test('the second probe of nginx does not hold up a good release', async (t) => {
+test('a site that had begun to fail unnoticed does not fail the release of the app', async (t) => {
+  let status = 200;
+  const cluster = await start(t, () => status);
+  status = 401;
+  await cluster.deploy(shop('v2'), { flags: '--rollback-on-failure' });
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('the probes of nginx hardly delay a good release', async (t) => {
   const cluster = await start(t, () => 200);
-  await cluster.deploy(shop('v2'));
-  const { probeRequestedAtMs = 0, updatedAtMs } =
-    cluster
-      .view()
-      .list('DEPLOYMENT')
-      .find(({ status }) => status.number === 2) ?? assert.fail();
-  assert.ok(updatedAtMs - probeRequestedAtMs < 1000, `${updatedAtMs - probeRequestedAtMs} ms`);
+  const timeOf = async (file: object): Promise<number> => {
+    const startMs = cluster.clock.now();
+    await cluster.deploy(file);
+    return cluster.clock.now() - startMs;
+  };
+  const probedMs = await timeOf(shop('v2'));
+  const withoutDomain = (image: string): object => ({ services: { nginx: { image: 'nginx' }, app: { image } } });
+  await cluster.deploy(withoutDomain('v2'));
+  const plainMs = await timeOf(withoutDomain('v1'));
+  assert.ok(probedMs - plainMs < 1000, `${probedMs} ms against ${plainMs} ms`);
 });

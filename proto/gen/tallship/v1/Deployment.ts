@@ -88,9 +88,9 @@ export interface DeploymentInput {
    */
   'onlySources'?: (string)[];
   /**
-   * When the deployment last asked the proxies to probe the stack's routes again.
+   * The deployment's latest request to the proxies to probe the stack's routes again; see IngressService.probe_request_id.
    */
-  'probeRequestedAtMs'?: (number | string | Long);
+  'probeRequestId'?: (string);
 }
 
 /**
@@ -172,7 +172,7 @@ export interface Deployment {
    */
   'onlySources': (string)[];
   /**
-   * When the deployment last asked the proxies to probe the stack's routes again.
+   * The deployment's latest request to the proxies to probe the stack's routes again; see IngressService.probe_request_id.
    */
-  'probeRequestedAtMs'?: (number);
+  'probeRequestId'?: (string);
 }
