@@ -6,7 +6,12 @@ export { planClones } from './clones/clone-plan.ts';
 export { startCloner } from './clones/cloner.ts';
 export { describeUncovered } from './data/checkpoint-plan.ts';
 export { describeCheckpoint, startCheckpointer } from './data-steps/checkpointer.ts';
-export { revisionBeforeFailures, revisionsOfCheckpoints, updateCheckpoints } from './data/checkpoints.ts';
+export {
+  revisionBeforeFailures,
+  revisionsOfCheckpoints,
+  sourcesReplacedSince,
+  updateCheckpoints,
+} from './data/checkpoints.ts';
 export { dataOfRevision, lossOf as checkpointLossOf, withWhatIsLeft } from './data/revision-data.ts';
 export { earlierFailureWarnings, summaryOf as checkpointSummaryOf } from './data/revision-summary.ts';
 export { needsOwnRevision, rollbackWithData, suggestRollbackWithData, versionConflictOf } from './data/replaced.ts';

@@ -4,6 +4,7 @@ import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallsh
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isAutomaticRollback, isRollback } from '../../proto/model/stacks/deployment.ts';
+import { isVerified } from '../../proto/model/stacks/revisions.ts';
 import { acceptRelease } from '../orchestrator/index.ts';
 import { clusterVersion } from '../store/index.ts';
 import { needsOwnRevision } from './data/replaced.ts';
@@ -34,7 +35,7 @@ export function record(
 ): Revision[] {
   const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = draft.deployment;
   const isAutomatic = isAutomaticRollback(draft.deployment);
-  const isUnproven = status === 'healthy' && draft.deployment.hasRouteDown;
+  const isUnproven = status === 'healthy' && (draft.deployment.hasRouteDown || isRestoredUnseen(draft));
   const awaitsUnchanged = status === 'healthy' && !isUnproven && steps.some(isRunningCheck);
   const request = {
     stack: own.stack,
@@ -65,6 +66,13 @@ export function record(
   if (status === 'healthy') draft.set({ services: [] });
   draft.setStatus({ revision: history.at(-1)?.summary.revision ?? 0 });
   return history;
+}
+
+/** Whether a rollback has restored a revision that is not known to work, and has left some of its services stopped. */
+function isRestoredUnseen({ tx: { view }, deployment: { status, targetRevision } }: DeploymentDraft): boolean {
+  const target = view.get('REVISION', `${status.stack}/${targetRevision}`);
+  if (target === undefined || isVerified(target.summary)) return false;
+  return target.services.some(({ name }) => view.byName('SERVICE', name)?.stopped === true);
 }
 
 /** Records whether the services' specs have failed their visitors, which keeps such a spec from becoming a service's rollback target. */

@@ -22,6 +22,7 @@ import {
   namesIn,
   revisionBeforeFailures,
   revisionsOfCheckpoints,
+  sourcesReplacedSince,
   updateCheckpoints,
   updateStack,
   versionConflictOf,
@@ -129,6 +130,8 @@ function disproof(view: View, record: Revision, services: readonly Service[]): O
   // Crashes after a return to the revision say nothing about it, because the releases in between may have changed its data.
   if (revisionsOf(view, stack).some((one) => one.summary.revision > summary.revision && !matches(one, record)))
     return undefined;
+  // Neither do crashes on the data that a rollback has put in place of the revision's own.
+  if (sourcesReplacedSince(view, stack, summary.revision).length > 0) return undefined;
   // Count only tasks that were created after the revision was judged healthy, because an earlier task keeps its crash count for a while
   // after it recovers.
   const neverSettled = (task: Task): boolean =>

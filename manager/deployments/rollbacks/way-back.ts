@@ -17,7 +17,7 @@ import {
   isUpgradedDatabase,
   type Image,
 } from '../../../proto/model/services/rollback-hazard.ts';
-import { isRollback } from '../../../proto/model/stacks/deployment.ts';
+import { isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { graphOf, reachedBy, type View } from '../../store/index.ts';
 import { mounts } from '../../volumes/inventory/spec-mounts.ts';
@@ -68,7 +68,7 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   if (!('saved' in data)) return false;
   if (status.rollback !== undefined) {
     const isPlain = deployment.isWithData !== true && !hasReplacedData;
-    return isPlain && target.summary.revision === status.rollback.revision && hasStartedTask(view, deployment);
+    return isPlain && target.summary.revision === status.rollback.revision && hasRunOnData(view, deployment);
   }
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>
@@ -79,8 +79,10 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   return hasReplacedData || hasChangedData || dataChanger(view, deployment, target) !== undefined;
 }
 
-/** Whether a task has started since the deployment began. If none has, the data is not why the deployment failed. */
-function hasStartedTask(view: View, { status, createdAtMs }: Deployment): boolean {
+/** Whether a failed deployment has started a task, or has found running tasks failing a route. Otherwise the data is not the cause. */
+function hasRunOnData(view: View, deployment: Deployment): boolean {
+  const { status, createdAtMs } = deployment;
+  if (outcomeOf(deployment)?.fault.kind === 'route-down') return true;
   return view
     .lookup('SERVICE', 'stack', status.stack)
     .some(({ id }) => view.tasksOfService(id).some((task) => task.createdAtMs >= createdAtMs && hasStarted(task)));

@@ -11,7 +11,7 @@ import { hadRouteDown } from '../../../proto/model/legacy/error-kinds.ts';
 import { isVerified } from '../../../proto/model/stacks/revisions.ts';
 import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../../proto/model/routes/routes.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
-import { isRelease, isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
+import { isFailedRollback, isRelease, isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { slowStartDeadline } from '../../orchestrator/index.ts';
 import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../../routes/index.ts';
 import { clusterVersion, mayUse, type View } from '../../store/index.ts';
@@ -59,16 +59,17 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
 }
 
 /**
- * The routes that worked before the previous deploy, if that deploy failed and was not rolled back. A failed release is not the standard
- * for the next one, so a deploy that leaves those routes broken fails too. A stop, start or restart in between is skipped.
+ * The routes that worked before the previous attempt, if a deploy follows a failed deploy, or a rollback a failed rollback. A failure is
+ * not the standard for its retry, so a retry that leaves those routes broken fails too. A stop, start or restart in between is skipped.
  */
 function routesBeforeFailure(view: View, deployment: Deployment): RouteNames | undefined {
   const { status } = deployment;
-  if (isRollback(deployment)) return undefined;
   const last = view
     .lookup('DEPLOYMENT', 'stack', status.stack)
     .findLast((one) => one.status.number < status.number && isRelease(one));
-  return last && outcomeOf(last) && !isRollback(last) ? last.workingRoutes : undefined;
+  if (last === undefined) return undefined;
+  const isRetry = isRollback(deployment) ? isFailedRollback(last) : outcomeOf(last) !== undefined && !isRollback(last);
+  return isRetry ? last.workingRoutes : undefined;
 }
 
 /**

@@ -34,6 +34,9 @@ test('a rollback fails if the old app cannot serve the migrated data behind an u
   const { code, stderr } = await cluster.type('tsctl stack rollback shop');
   assert.equal(code, 7, stderr);
   assert.match(stderr, /shop\.test is down.* 500/);
+  assert.equal((await cluster.type('tsctl stack rollback shop 1')).code, 7);
+  isMigrated = false;
+  await cluster.tsctl('stack rollback shop 1');
 });
 
 test('a deploy waits for an app that starts slowly behind an unchanged nginx', async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { test, type TestContext } from 'node:test';
-import { on } from './compose.ts';
+import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 
 function shop(release: number): object {
@@ -147,6 +147,53 @@ test('the retry of a failed rollback with data succeeds only once the services r
   await said(cluster, retry, 7);
   rows.set('shop_data', ['a']);
   await said(cluster, retry);
+});
+
+test('the retry of a rollback that has left its domain down fails too, and still names the checkpoint', async (t) => {
+  const file = (release: number): object => ({
+    services: {
+      db: { image: 'db', volumes: ['data:/data'] },
+      web: site(`web:${release}`, { 'tallship.checkpoint': 'always' }, { depends_on: ['db'] }),
+    },
+    volumes: { data: {} },
+  });
+  const cluster = await start(t, file(1));
+  const { rows } = cluster.host(2).disk;
+  await cluster.deploy(file(2));
+  rows.set('shop_data', ['migrated']);
+  const respond = () => ({ status: rows.get('shop_data')?.includes('a') ? 200 : 500, durationMs: 5 });
+  cluster.programs.set('web:1', { respond });
+  await said(cluster, 'stack rollback shop', 7);
+  assert.match(await said(cluster, 'stack rollback shop 1', 7), /--with-data shop 1/);
+  assert.match(await said(cluster, 'status', 1), /--with-data shop 1/);
+  await said(cluster, 'stack rollback --with-data shop 1');
+});
+
+async function statusesOf(cluster: Installation): Promise<string[]> {
+  const history: { revision: number; status: string }[] = JSON.parse(await cluster.tsctl('stack history -o json shop'));
+  return history.toSorted((a, b) => a.revision - b.revision).map(({ status }) => status);
+}
+
+test('a rollback of a stopped stack does not make a failed revision healthy', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  await cluster.deploy(migratingAtStart(3), { flags: '--rollback-on-failure', code: 6 });
+  await cluster.tsctl('stack stop -p shop');
+  await said(cluster, 'stack rollback shop 2');
+  await said(cluster, 'stack rollback shop 1');
+  assert.deepEqual(await statusesOf(cluster), ['healthy', 'failed', 'healthy', 'unverified', 'healthy']);
+});
+
+test('a revision stays healthy if its services crash on the data of a later undo', async (t) => {
+  const cluster = await start(t, migratingAtStart(1));
+  const { rows } = cluster.host(2).disk;
+  await cluster.deploy(migratingAtStart(2));
+  rows.set('shop_data', ['migrated']);
+  cluster.programs.set('web:1', { step: (run) => (rows.get('shop_data')?.includes('a') ? undefined : run.exit(1)) });
+  await said(cluster, 'stack rollback shop', 7);
+  await said(cluster, 'stack rollback --with-data shop 1');
+  await said(cluster, 'stack rollback --with-data shop 3', 7);
+  await cluster.wait(120_000);
+  assert.deepEqual(await statusesOf(cluster), ['healthy', 'healthy', 'failed', 'healthy', 'failed']);
 });
 
 test('an automatic rollback names the checkpoint of a database that the failed release has used', async (t) => {
