@@ -4,7 +4,6 @@ import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallsh
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isAutomaticRollback, isRollback } from '../../proto/model/stacks/deployment.ts';
-import { isVerified } from '../../proto/model/stacks/revisions.ts';
 import { acceptRelease } from '../orchestrator/index.ts';
 import { clusterVersion } from '../store/index.ts';
 import { needsOwnRevision } from './data/replaced.ts';
@@ -68,11 +67,10 @@ export function record(
   return history;
 }
 
-/** Whether a rollback has restored a revision that is not known to work, and has left some of its services stopped. */
+/** Whether a rollback has left some of its services stopped. Even a revision that has worked may fail on the present data. */
 function isRestoredUnseen({ tx: { view }, deployment: { status, targetRevision } }: DeploymentDraft): boolean {
   const target = view.get('REVISION', `${status.stack}/${targetRevision}`);
-  if (target === undefined || isVerified(target.summary)) return false;
-  return target.services.some(({ name }) => view.byName('SERVICE', name)?.stopped === true);
+  return target?.services.some(({ name }) => view.byName('SERVICE', name)?.stopped === true) === true;
 }
 
 /** Records whether the services' specs have failed their visitors, which keeps such a spec from becoming a service's rollback target. */

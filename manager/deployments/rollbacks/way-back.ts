@@ -68,7 +68,9 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   if (!('saved' in data)) return false;
   if (status.rollback !== undefined) {
     const isPlain = deployment.isWithData !== true && !hasReplacedData;
-    return isPlain && target.summary.revision === status.rollback.revision && hasRunOnData(view, deployment);
+    // The checkpoint of a failed revision has the data on which it failed.
+    const mayWork = target.summary.revision === status.rollback.revision && target.summary.status !== 'failed';
+    return isPlain && mayWork && hasRunOnData(view, deployment);
   }
   const graph = graphOf(view, status.stack);
   const usesSavedData = ({ spec }: Service): boolean =>

@@ -167,6 +167,8 @@ test('the retry of a rollback that has left its domain down fails too, and still
   assert.match(await said(cluster, 'stack rollback shop 1', 7), /--with-data shop 1/);
   assert.match(await said(cluster, 'status', 1), /--with-data shop 1/);
   await said(cluster, 'stack rollback --with-data shop 1');
+  await said(cluster, 'stack rollback --with-data shop 3', 7);
+  assert.doesNotMatch(await said(cluster, 'stack rollback shop 3', 7), /--with-data shop 3/);
 });
 
 async function statusesOf(cluster: Installation): Promise<string[]> {
@@ -174,14 +176,14 @@ async function statusesOf(cluster: Installation): Promise<string[]> {
   return history.toSorted((a, b) => a.revision - b.revision).map(({ status }) => status);
 }
 
-test('a rollback of a stopped stack does not make a failed revision healthy', async (t) => {
+test('a rollback of a stopped stack records no revision as healthy', async (t) => {
   const cluster = await start(t, migratingAtStart(1));
   await cluster.deploy(migratingAtStart(3), { flags: '--rollback-on-failure', code: 6 });
   await cluster.tsctl('stack stop -p shop');
   await said(cluster, 'stack rollback shop 2');
   assert.deepEqual(await statusesOf(cluster), ['healthy', 'failed', 'healthy', 'unverified']);
   await said(cluster, 'stack rollback shop 1');
-  assert.equal((await statusesOf(cluster)).at(-1), 'healthy');
+  assert.equal((await statusesOf(cluster)).at(-1), 'unverified');
 });
 
 test('a revision stays healthy if its services crash on the data of a later undo', async (t) => {
