@@ -70,6 +70,7 @@ export async function start(t: TestContext, { hasProxy = true, version = formatV
     const tasks = {
       faults,
       flaws: faults.filter(({ isUnreachable }) => !isUnreachable),
+      probeRequestIds: feed.list('ingressServices').flatMap(({ probeRequestId }) => probeRequestId ?? []),
       ...(!proxy.isOld && { answers: { bad } }),
     };
     const status = decode('ProxyStatus', encode('ProxyStatus', proxy.error ? proxy : { serving: true, tasks }));
