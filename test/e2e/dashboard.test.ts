@@ -23,6 +23,7 @@ import {
   type Cluster,
   type Service,
 } from './cluster.ts';
+import { withoutDetours } from './without-detours.ts';
 
 const markup = '<img src=x onerror=alert(1)>';
 const on = (host: string): object => ({ placement: { constraints: [`node.hostname == ${host}`] } });
@@ -140,7 +141,8 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await page.keyboard.press('Escape');
   });
 
-  it('shows a cut link, traces it, and finds the outage again with the slider', async () => {
+  it('shows a cut link, traces it, and finds the outage again with the slider', async (t) => {
+    await withoutDetours(t, cluster);
     const [failing, down, up] = [
       onMap(/^map_client → map_server: \d+ unanswered/),
       onMap('h4 ↔ h5: down'),

@@ -16,6 +16,7 @@ import {
   tsctl,
 } from './cluster.ts';
 import type { Cluster, Replica } from './cluster.ts';
+import { withoutDetours } from './without-detours.ts';
 
 let cluster: Cluster;
 let telemetry: Client<'Telemetry'>;
@@ -98,7 +99,8 @@ test('nodes publish the memory usage of their tasks', async () => {
   );
 });
 
-test('after a cut has healed, the history shows its time, its hosts and the services that suffered', async () => {
+test('after a cut has healed, the history shows its time, its hosts and the services that suffered', async (t) => {
+  await withoutDetours(t, cluster);
   const cutMs = Date.now();
   const isOurs = ({ state, impacts }: NetworkOutage): boolean =>
     state === 'down' &&

@@ -9,6 +9,7 @@ import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { eventually, onHost, openOwnCluster, tolerateStalls, tryTsctl, tsctl, withFile } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
+import { withoutDetours } from './without-detours.ts';
 
 /*
  * Plants faults that take a site down. The tests build on each other. They report how long each fault went unnamed, and
@@ -160,6 +161,7 @@ it('names the faults of services, and forgets them with their tasks', async (t) 
 });
 
 it('names the faults of hosts and of the network between them', async (t) => {
+  await withoutDetours(t, cluster);
   await onHost(cluster, 'h3', ['sh', '-c', 'busybox httpd -p 80 >/dev/null 2>&1']);
   await tsctl(cluster, ['node', 'update', '--label-add', 'edge=true', 'h3']);
   await lab.cut(cluster.lab, 'h2', 'h3');
