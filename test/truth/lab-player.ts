@@ -124,11 +124,9 @@ export class LabPlayer implements Player {
   async #setUp(): Promise<void> {
     const cluster = this.#cluster;
     await mkdir(this.#control);
-    await Promise.all([
-      tolerateStalls(cluster),
-      setUpLogins(cluster, join(this.#work, 'ssh')),
-      ...releases.map((release) => pushImage(cluster.lab, imageOf(release))),
-    ]);
+    await Promise.all([tolerateStalls(cluster), setUpLogins(cluster, join(this.#work, 'ssh'))]);
+    // The releases share a layer, and the registry can refuse a manifest while another push stores that layer.
+    for (const release of releases) await pushImage(cluster.lab, imageOf(release));
     await this.#deploy('good', { isFirst: true });
     await this.#deploy('good');
     for (const { id, description } of await listNodes(cluster))
