@@ -59,13 +59,18 @@ describe("the load balancer's check", { skip }, () => {
     const urls = lab.hosts.flatMap(({ address }) => ['-o', '/dev/null', `http://${address}${healthPath}`]);
     return (await curl('-w', '%{http_code} ', ...urls)).trim();
   };
-  /** Waits for the answers of the three hosts. Some host must pass at every moment on the way. */
-  const expectChecks = async (expected: string): Promise<void> => {
+  /**
+   * Waits until the three hosts give these answers several times in a row. Some host must pass at every moment on the way.
+   * Of two hosts that become unfit together, the first to notice may step aside until it learns of the other.
+   */
+  const expectChecks = async (expected: string, rounds = 1): Promise<void> => {
     const seen = new Set<string>();
     await eventually(async () => {
-      const now = await sleep(200).then(checks);
-      seen.add(now);
-      assert.equal(now, expected);
+      for (let round = 0; round < rounds; round++) {
+        const now = await sleep(200).then(checks);
+        seen.add(now);
+        assert.equal(now, expected);
+      }
     }, limitMs);
     assert.deepEqual(
       [...seen].filter((one) => !one.includes('200')),
@@ -139,7 +144,7 @@ describe("the load balancer's check", { skip }, () => {
     await host(2).call('setIngress', { ...site, isSick: true });
     await expectChecks('200 503 200');
     for (const other of [1, 3]) await host(other).call('setIngress', { ...site, isSick: true });
-    await expectChecks('200 200 200');
+    await expectChecks('200 200 200', 30);
     await expectSteady('200 200 200', 12);
   });
 
@@ -147,7 +152,7 @@ describe("the load balancer's check", { skip }, () => {
     await stopAgents(host(3));
     await expectChecks('200 200 503');
     await stopAgents(host(1), host(2));
-    await expectChecks('200 200 200');
+    await expectChecks('200 200 200', 30);
     await expectSteady('200 200 200', 12);
     assert.match(await curl('-H', 'Host: shop.test', `http://${host(3).address}/`), /^[12]$/);
   });
