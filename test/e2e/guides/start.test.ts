@@ -13,6 +13,7 @@ import { converged, deploy, eventually, fetchIn, fetchOn, inTask, listNodes, lis
 import { onHost, replicasOf, tolerateStalls, tryTsctl, tsctl, type Cluster } from '../cluster.ts';
 import { postgresImage } from '../compose-project/images.ts';
 import { asUser, userHome } from '../ssh-access.ts';
+import { withoutDetours } from '../without-detours.ts';
 import { putBehindNat } from './home-router.ts';
 import { asReader, closeReaderHosts, followPage, openReaderHosts, shellBlock } from './reader.ts';
 
@@ -161,7 +162,7 @@ describe('the pages that help to decide and to start', { skip }, () => {
     assert.equal(await shell('ssh admin@old docker exec shop-web-1 cat /uploads/file'), 'new\n');
   });
 
-  it('A host behind NAT', { skip: skipReplication }, async () => {
+  it('A host behind NAT', { skip: skipReplication }, async (t) => {
     await formCluster();
     // h2 moves first, because WireGuard would keep a path to h3 that it had found while h2 was public.
     await using otherHome = await putBehindNat(cluster, 'h2');
@@ -197,7 +198,10 @@ describe('the pages that help to decide and to start', { skip }, () => {
 
     await eventually('the other home reaches the public host', () => reaches('h2', 'h1'));
     await eventually('the public host reaches the other home', () => reaches('h1', 'h2'));
-    assert.deepEqual(await Promise.all([reaches('h2', 'h3'), reaches('h3', 'h2')]), [false, false]);
+    const betweenHomes = (): Promise<boolean[]> => Promise.all([reaches('h2', 'h3'), reaches('h3', 'h2')]);
+    await eventually('the homes reach each other by a detour', async () => !(await betweenHomes()).includes(false));
+    await withoutDetours(t, cluster);
+    await eventually('the homes have no direct path', async () => !(await betweenHomes()).includes(true));
 
     await shell('tsctl stack rm nat; tsctl machine rm --leave-data h3');
   });
