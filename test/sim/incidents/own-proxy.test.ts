@@ -4,8 +4,8 @@ import { test, type TestContext } from 'node:test';
 import { site } from './compose.ts';
 import { Installation } from './installation.ts';
 
-const shop = (app: string): object => ({
-  services: { nginx: site('nginx', {}, { depends_on: ['app'] }), app: { image: app } },
+const shop = (app: string, more = {}): object => ({
+  services: { nginx: site('nginx', {}, { depends_on: ['app'] }), app: { image: app, ...more } },
 });
 
 /** `statusOf` says what an image of the app answers, and nginx passes that on. */
@@ -67,4 +67,40 @@ test('the probes of nginx hardly delay a good release', async (t) => {
   await cluster.deploy(withoutDomain('v2'));
   const plainMs = await timeOf(withoutDomain('v1'));
   assert.ok(probedMs - plainMs < 1000, `${probedMs} ms against ${plainMs} ms`);
+});
+
+test("the app's failure_action does not roll back a release that fails behind an unchanged nginx", async (t) => {
+  const cluster = await start(t, (image) => (image === 'v2' ? 500 : 200));
+  await cluster.deploy(shop('v2', { deploy: { update_config: { failure_action: 'rollback' } } }), { code: 1 });
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('a rollback accepts a 4xx status behind an unchanged nginx', async (t) => {
+  let oldStatus = 200;
+  const cluster = await start(t, (image) => (image === 'v1' ? oldStatus : 200));
+  await cluster.deploy(shop('v2'));
+  oldStatus = 404;
+  await cluster.tsctl('stack rollback shop');
+  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+});
+
+test('`service update` and `service rollback` of the app do not judge the domain of nginx', async (t) => {
+  let status = 200;
+  const cluster = await start(t, () => status);
+  status = 500;
+  await cluster.tsctl('service update --image v2 shop_app');
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+  await cluster.tsctl('service rollback shop_app');
+  assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
+});
+
+test('a stopped stack can be rolled back after a rollback that left its domain down', async (t) => {
+  let isMigrated = false;
+  const cluster = await start(t, (image) => (image === 'v1' && isMigrated ? 500 : 200));
+  await cluster.deploy(shop('v2'));
+  isMigrated = true;
+  await cluster.tsctl('stack rollback shop', { code: 7 });
+  await cluster.tsctl('stack stop -p shop');
+  await cluster.tsctl('stack rollback shop 2');
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
 });

@@ -132,6 +132,18 @@ test('the printed undo of a rollback with data works after the history has dropp
   assert.deepEqual(rows.get('shop_data'), ['a', 'later']);
 });
 
+for (const later of [29, 30])
+  test(`the printed undo of a rollback with data ${later < 30 ? 'works' : 'is refused'} after ${later} later checkpoints`, async (t) => {
+    const cluster = await start(t, migratingAtStart(1));
+    const { rows } = cluster.host(2).disk;
+    await cluster.deploy(migratingAtStart(2));
+    rows.set('shop_data', ['a', 'later']);
+    const text = await said(cluster, 'stack rollback --with-data shop 1');
+    for (let count = 0; count < later; count++) await cluster.deploy(migratingAtStart(10 + count));
+    const undo = await cluster.type(/undo.* run:? `?(tsctl [^`\n]*)/.exec(text)?.[1] ?? assert.fail(text), '');
+    assert.deepEqual([undo.code === 0, rows.get('shop_data')], later < 30 ? [true, ['a', 'later']] : [false, ['a']]);
+  });
+
 test('the retry of a failed rollback with data succeeds only once the services run on that data', async (t) => {
   const cluster = await start(t, migratingAtStart(1));
   const { rows } = cluster.host(2).disk;
