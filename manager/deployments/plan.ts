@@ -114,7 +114,7 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
   if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
   if (step.action === 'STEP_WAIT') {
     const decision = decideWait(view, deployment, step, moment);
-    return decision.type === 'fail' ? { ...decision, error: withFault(view, decision) } : decision;
+    return decision.type === 'fail' ? withFault(view, deployment, decision) : decision;
   }
   const job = awaitedJob(view, deployment);
   if (job !== undefined) return waitForJob(deployment, job, moment);
@@ -153,7 +153,7 @@ function noteRoutes(
   const live = proxies();
   const { status, steps, stepStartedAtMs } = deployment;
   const fronts = steps.flatMap((step) => (verifiesSpecs(deployment, step) ? frontServicesOf(view, step) : []));
-  const requestId = fronts.length > 0 ? nextProbeRequestId(deployment) : undefined;
+  const requestId = nextProbeRequestId(deployment, fronts);
   if (requestId !== undefined) return { type: 'requestProbes', id: requestId };
   const tasks = fronts.flatMap(({ id }) => view.tasksOfService(id));
   const isProbing = awaitsProbeRequest(view, deployment, live) || awaitsVerdict(tasks, live);
@@ -260,8 +260,7 @@ function decideConverged(
   const progress = all.map(({ shown }) => shown);
   const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
   const awaitReport = (limitMs: number): Decision => ({ type: 'wait', untilMs: limitMs, stable, awaitsReport: true });
-  const hasFront = down !== undefined && frontServicesOf(view, step).length > 0;
-  const requestId = hasFront ? nextProbeRequestId(deployment) : undefined;
+  const requestId = down && nextProbeRequestId(deployment, frontServicesOf(view, step));
   if (requestId !== undefined) return { type: 'requestProbes', id: requestId };
   const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
   const isReported =

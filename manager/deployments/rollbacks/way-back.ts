@@ -1,6 +1,7 @@
 /** Decides which rollback can undo a failed deployment: a plain one, one with data, or none. */
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
+import { stoppedServiceOf } from '../../../proto/model/health/recorded-faults.ts';
 import {
   dataMountsOf,
   isJob,
@@ -81,10 +82,15 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   return hasReplacedData || hasChangedData || dataChanger(view, deployment, target) !== undefined;
 }
 
-/** Whether a failed deployment has started a task, or has found running tasks failing a route. Otherwise the data is not the cause. */
+/**
+ * Whether a failed deployment has started a task, or has found running tasks failing a route, with every service that those use running.
+ * Otherwise it shows nothing about the data.
+ */
 function hasRunOnData(view: View, deployment: Deployment): boolean {
   const { status, createdAtMs } = deployment;
-  if (outcomeOf(deployment)?.fault.kind === 'route-down') return true;
+  const { fault } = { ...outcomeOf(deployment) };
+  if (stoppedServiceOf(fault) !== undefined) return false;
+  if (fault?.kind === 'route-down') return true;
   return view
     .lookup('SERVICE', 'stack', status.stack)
     .some(({ id }) => view.tasksOfService(id).some((task) => task.createdAtMs >= createdAtMs && hasStarted(task)));

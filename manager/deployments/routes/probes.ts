@@ -18,8 +18,9 @@ export function frontServicesOf(view: View, { conditions }: DeploymentStep): Ser
     .filter((service) => domainOf(service) !== undefined && changed.some((name) => name !== service.spec.name));
 }
 
-/** The ID of the request that the deployment needs at its present step, unless it has made that request. */
-export function nextProbeRequestId(deployment: Deployment): string | undefined {
+/** The ID of the request that the deployment needs for these services at its present step, unless it has made that request. */
+export function nextProbeRequestId(deployment: Deployment, fronts: readonly Service[]): string | undefined {
+  if (fronts.length === 0) return undefined;
   const { id, steps, stepStartedAtMs, workingRoutes, probeRequestId } = deployment;
   const needed = [id, stepStartedAtMs, steps.length, workingRoutes === undefined ? 'before' : 'after'].join('/');
   return needed === probeRequestId ? undefined : needed;

@@ -1,7 +1,7 @@
 /** The remedies for a failed deploy or update. A plain rollback comes first only if it cannot meet changed data or undo later work. */
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import type { Fault, FaultKind } from '../../../proto/model/health/faults/fault.ts';
-import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
+import { stoppedServiceOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { commandOf, suggest, type Remedy } from '../../../proto/model/health/remedy.ts';
 import { logsRemedy, tasksRemedy } from '../../../proto/model/health/task-advice.ts';
 import { isEqual, optionsOf, type Deployment, type Service } from '../../../proto/model/index.ts';
@@ -162,6 +162,9 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const retry = isFailedRollback(deployment) && { remedy: repeat, purpose: 'retry the rollback' };
   if (retry && rollback?.restored && causeKind === 'pull-failed')
     return [{ ...retry, hint: 'once the registry serves the image, repeat the rollback' }];
+  const stopped = isOfProgram(fault, causeKind) ? stoppedServiceOf(fault) : undefined;
+  if (retry && stopped !== undefined)
+    return [{ ...retry, hint: `service ${stopped} was stopped; once it runs, repeat the rollback` }];
   const target = retry ? undefined : view.get('REVISION', `${stack}/${wayBack?.revision}`);
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
   if (saved !== undefined) {

@@ -47,6 +47,11 @@ export function releaseFault(detail: string, source: Fault | undefined, { isLate
   return { kind: isLate ? 'not-converged' : 'tasks-failed', params: { detail, cause } };
 }
 
+/** The service that a failed rollback lacked, because it was stopped. */
+export function stoppedServiceOf(fault: Fault | undefined): string | undefined {
+  return fault !== undefined && 'stopped' in fault.params ? fault.params.stopped : undefined;
+}
+
 /** The kinds that released programs know as a task's `obstacle`. */
 const obstacles: Partial<Record<FaultKind, TaskObstacle>> = {
   'data-held': 'OBSTACLE_DATA_HELD',

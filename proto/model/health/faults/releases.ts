@@ -1,5 +1,8 @@
 /** `detail` names the services and gives the figures. `cause` is the kind of the fault of a task that shows the failure, or empty. */
-type Failure = Record<'detail' | 'cause', string>;
+type Failure = Record<'detail' | 'cause', string> & Excuse;
+
+/** `stopped` names a service that the failing ones use, and that was stopped when a rollback failed. */
+type Excuse = Partial<Record<'stopped', string>>;
 
 const detailOf = ({ detail }: Record<'detail', string>): string => detail;
 
@@ -12,7 +15,7 @@ export const releaseFaults = {
   /** The new version runs, and fails more of its visitors' requests than the previous one did. */
   'requests-failed': detailOf,
   /** The new version runs, and the proxies cannot serve one of its routes. */
-  'route-down': detailOf,
+  'route-down': (failure: Record<'detail', string> & Excuse): string => detailOf(failure),
   /** A step of the deployment was refused or has failed, or another change has cancelled it. */
   'step-failed': detailOf,
 
