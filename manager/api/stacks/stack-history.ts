@@ -23,6 +23,7 @@ import {
   revisionBeforeFailures,
   revisionsOfCheckpoints,
   sourcesReplacedSince,
+  stoppedDependenciesOf,
   updateCheckpoints,
   updateStack,
   versionConflictOf,
@@ -112,7 +113,8 @@ export function recordCrashLoops(tx: Transaction, stack: string, replaced: reado
   for (const record of revisionsOf(tx.view, stack).flatMap(({ id }) => tx.get('REVISION', id) ?? [])) {
     const { status, optionalServices } = record.summary;
     // An earlier revision with the same specs has had its own time in service.
-    const isSuspect = status === 'healthy' && record.id === lastId;
+    const isSuspect =
+      status === 'healthy' && record.id === lastId && stoppedDependenciesOf(tx.view, record).length === 0;
     const name = crashing.find(({ spec }) => isSuspect && !optionalServices.includes(spec.name))?.spec.name;
     const early = name === undefined ? undefined : crashOutcome(tx.view, name, 'early');
     const outcome = disproof(tx.view, record, replaced) ?? early;
@@ -141,7 +143,8 @@ function disproof(view: View, record: Revision, services: readonly Service[]): O
   const failing = services.find(
     ({ id, spec }) => !summary.optionalServices.includes(spec.name) && view.tasksOfService(id).some(neverSettled),
   );
-  return failing && crashOutcome(view, failing.spec.name, 'loop');
+  if (failing === undefined || stoppedDependenciesOf(view, record).length > 0) return undefined;
+  return crashOutcome(view, failing.spec.name, 'loop');
 }
 
 function crashOutcome(view: View, service: string, pattern: 'loop' | 'early'): Outcome {

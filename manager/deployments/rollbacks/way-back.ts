@@ -82,10 +82,7 @@ export function needsCheckpoint(view: View, deployment: Deployment, target: Revi
   return hasReplacedData || hasChangedData || dataChanger(view, deployment, target) !== undefined;
 }
 
-/**
- * Whether a failed deployment has started a task, or has found running tasks failing a route, with every service that those use running.
- * Otherwise it shows nothing about the data.
- */
+/** Whether a failed deployment has started a task, or has found running tasks failing a route. Otherwise the data is not the cause. */
 function hasRunOnData(view: View, deployment: Deployment): boolean {
   const { status, createdAtMs } = deployment;
   const { fault } = { ...outcomeOf(deployment) };

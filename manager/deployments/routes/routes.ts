@@ -15,7 +15,7 @@ import { isFailedRollback, isRelease, isRollback, outcomeOf } from '../../../pro
 import { slowStartDeadline } from '../../orchestrator/index.ts';
 import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../../routes/index.ts';
 import { clusterVersion, mayUse, type View } from '../../store/index.ts';
-import { stoppedServicesOf } from '../stored/stored-stack.ts';
+import { stoppedSince } from '../stored/stopped.ts';
 import type { Assessment } from '../waits/progress.ts';
 
 type LiveProxies = () => readonly IngressNodeState[];
@@ -110,14 +110,14 @@ export function heldRoutes(view: View, { id, spec }: Service): string[] {
 /**
  * The ID of the stack's newest revision, if it is recorded as healthy but one of its routes went down or began to fail in part soon after
  * its deploy. A rollback's revision stays healthy, because the next rollback would otherwise return to the release that it has undone.
- * So does a revision with a service that has been stopped since, because any route may need that service.
  */
 export function disprovedRevision(view: View, stack: string, proxies: LiveProxies, nowMs: number): string | undefined {
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
   if (last?.summary.status !== 'healthy' || nowMs - last.createdAtMs > probationMs) return undefined;
   const before = deploymentOf(view, last);
   if (before !== undefined && isRollback(before)) return undefined;
-  if (stoppedServicesOf(view, last).some(({ version }) => version > last.version)) return undefined;
+  // Any stopped service counts here, because a project's own proxy may name its upstream only in a file.
+  if (stoppedSince(view, last).length > 0) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
   return routes.some((one) => one.cause !== undefined || newFlawOf(one, before) !== undefined) ? last.id : undefined;

@@ -2,7 +2,6 @@ import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.t
 import type { Revision } from '../../../proto/gen/tallship/v1/Revision.ts';
 import { adaptStack, mayBeGivenUp } from '../../../proto/model/stacks/adapt-stack.ts';
 import type { Deployment, Service } from '../../../proto/model/index.ts';
-import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import type { StoredStack } from '../../../proto/model/stacks/stack-plan.ts';
@@ -55,11 +54,4 @@ export function lastRelease(view: View, stack: string): Deployment | undefined {
 export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {
   const working = lastWorking(history.map(({ summary }) => summary));
   return history.find(({ summary }) => summary === working);
-}
-
-/** The services that a revision runs, but that are now stopped or scaled to 0. A failure for lack of them is no fault of the revision. */
-export function stoppedServicesOf(view: View, { services }: Revision): Service[] {
-  return services
-    .flatMap((spec) => (isScaledToZero(spec) ? [] : (view.byName('SERVICE', spec.name) ?? [])))
-    .filter(({ stopped, spec }) => stopped === true || isScaledToZero(spec));
 }

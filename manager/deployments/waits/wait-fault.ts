@@ -3,8 +3,8 @@ import type { Fault } from '../../../proto/model/health/faults/fault.ts';
 import { releaseFault, taskFaultOf, updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { isUpToDate, type Deployment, type Service } from '../../../proto/model/index.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
-import { graphOf, reachedBy, type View } from '../../store/index.ts';
-import { stoppedServicesOf } from '../stored/stored-stack.ts';
+import type { View } from '../../store/index.ts';
+import { lackedByRollback } from '../stored/stopped.ts';
 
 interface FailedWait {
   readonly error: DeploymentError;
@@ -16,33 +16,24 @@ interface FailedWait {
 }
 
 /**
- * Adds the fault to a failed wait. If a rollback's services use a stopped one, the fault names it. A route that is down is then only late,
- * because it may work once that service starts.
+ * Adds the fault to a failed wait. If a rollback lacks a stopped service, the fault names it. A route that is down may work once that
+ * service starts, so the rollback then counts as late, and no service's release is rejected.
  */
 export function withFault<Failed extends FailedWait>(view: View, deployment: Deployment, failed: Failed): Failed {
-  const services = (failed.names ?? []).flatMap((name) => view.byName('SERVICE', name) ?? []);
-  const { kind, params } = faultOfWait(view, failed, services);
-  const stopped = stoppedDependencyOf(view, deployment, services);
+  const { kind, params } = faultOfWait(view, failed);
+  const stopped = lackedByRollback(view, deployment);
   const error = { ...failed.error, fault: { kind, params: { ...params, ...(stopped !== undefined && { stopped }) } } };
   return { ...failed, error, ...(stopped !== undefined && kind === 'route-down' && { isLate: true, brokenIds: [] }) };
 }
 
 /** The fault of the task that the error names, or else that of the first blamed service which has one. */
-function faultOfWait(view: View, { error, brokenIds }: FailedWait, services: readonly Service[]): Fault {
+function faultOfWait(view: View, { error, names = [], brokenIds }: FailedWait): Fault {
   const { code, message: detail, taskId } = error;
   if (brokenIds !== undefined) return { kind: 'route-down', params: { detail } };
   const task = view.get('TASK', taskId);
+  const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
   const source = (task && taskFaultOf(task.status)) ?? services.map((one) => faultOf(view, one)).find(Boolean);
   return releaseFault(detail, source, { isLate: code === 'timeout' });
-}
-
-function stoppedDependencyOf(view: View, deployment: Deployment, services: readonly Service[]): string | undefined {
-  const { status, targetRevision, pausedIds } = deployment;
-  const target = view.get('REVISION', `${status.stack}/${targetRevision}`);
-  if (target === undefined) return undefined;
-  const graph = graphOf(view, status.stack);
-  const used = services.flatMap(({ spec }) => reachedBy(spec, graph)).map(({ id }) => id);
-  return stoppedServicesOf(view, target).find(({ id }) => used.includes(id) && !pausedIds.includes(id))?.spec.name;
 }
 
 function faultOf(view: View, service: Service): Fault | undefined {

@@ -10,7 +10,7 @@ function shop(release: number, more: object = {}): object {
     services: {
       db: { image: 'db', volumes: ['data:/data'], deploy: on('node2') },
       app: { image: `app:${release}`, depends_on: ['db'], deploy: { labels } },
-      nginx: site('nginx', {}, { depends_on: ['app'] }),
+      nginx: site('nginx'),
       worker: { image: 'worker' },
       ...more,
     },
@@ -65,6 +65,33 @@ for (const line of ['stack stop -p shop app', 'stack stop -p shop db', 'service 
     await cluster.type(`tsctl stack rollback --timeout 20s shop 1`, '');
     assert.equal(await statusOf(cluster, 2), 'healthy');
   });
+
+/** Makes a release of the app exit while the database does not run. */
+function needDatabase(cluster: Installation, release: number): void {
+  cluster.programs.set(`app:${release}`, { step: (run) => (runs(cluster, 'shop_db') ? undefined : run.exit(1)) });
+}
+
+test('a revision stays healthy if its app crashes for lack of the stopped database', async (t) => {
+  const cluster = await start(t);
+  needDatabase(cluster, 4);
+  await cluster.deploy(shop(4));
+  await cluster.tsctl('stack stop -p shop db');
+  await cluster.wait(120_000);
+  assert.equal(await statusOf(cluster, 3), 'healthy');
+  await cluster.type('tsctl stack rollback --timeout 20s shop 1', '');
+  assert.equal(await statusOf(cluster, 3), 'healthy');
+});
+
+test('a detached rollback whose app lacks the stopped database does not advise the checkpoint', async (t) => {
+  const cluster = await start(t);
+  needDatabase(cluster, 1);
+  await cluster.tsctl('stack stop -p shop db');
+  await said(cluster, 'stack rollback --detach shop 1', 0);
+  await cluster.wait(180_000);
+  const status = await said(cluster, 'status --all', 1);
+  assert.match(status, /service shop_db was stopped; once it runs, repeat the rollback/);
+  assert.doesNotMatch(status, /--with-data/);
+});
 
 test('a service that was stopped before the deploy does not excuse a site that goes down after it', async (t) => {
   let isBroken = false;

@@ -1,7 +1,7 @@
 /** `detail` names the services and gives the figures. `cause` is the kind of the fault of a task that shows the failure, or empty. */
 type Failure = Record<'detail' | 'cause', string> & Excuse;
 
-/** `stopped` names a service that the failing ones use, and that was stopped when a rollback failed. */
+/** `stopped` names a service that running ones use, and that was stopped when a rollback failed. */
 type Excuse = Partial<Record<'stopped', string>>;
 
 const detailOf = ({ detail }: Record<'detail', string>): string => detail;
