@@ -144,6 +144,29 @@ for (const later of [29, 30])
     assert.deepEqual([undo.code === 0, rows.get('shop_data')], later < 30 ? [true, ['a', 'later']] : [false, ['a']]);
   });
 
+for (const isKept of [true, false])
+  test(`the undo of a partial rollback ${isKept ? 'restores' : 'needs --only without'} a later copy of the other data`, async (t) => {
+    const file = (release: number): object => ({
+      services: { db: { image: `db:${release}`, volumes: ['data:/data', 'files:/files'], deploy: on('node2') } },
+      volumes: { data: {}, files: {} },
+    });
+    const cluster = await start(t, file(1));
+    const { rows } = cluster.host(2).disk;
+    const write = (text: string): void => ['shop_data', 'shop_files'].forEach((name) => rows.set(name, [text]));
+    write('first');
+    await cluster.deploy(file(2));
+    await said(cluster, 'stack rollback --with-data shop 1');
+    write('second');
+    const text = await said(cluster, 'stack rollback --with-data --only shop_data shop 1');
+    const undo = /undo.* run:? `?tsctl ([^`\n]*)/.exec(text)?.[1] ?? assert.fail(text);
+    await cluster.deploy(file(2));
+    write('third');
+    if (!isKept) await said(cluster, 'stack checkpoint rm --yes shop 4');
+    const refusal = isKept ? undefined : await said(cluster, undo, 1);
+    await said(cluster, refusal ? (/`tsctl ([^`]*--only[^`]*)`/.exec(refusal)?.[1] ?? assert.fail(refusal)) : undo);
+    assert.deepEqual([rows.get('shop_data'), rows.get('shop_files')], [['second'], [isKept ? 'second' : 'third']]);
+  });
+
 test('the retry of a failed rollback with data succeeds only once the services run on that data', async (t) => {
   const cluster = await start(t, migratingAtStart(1));
   const { rows } = cluster.host(2).disk;
