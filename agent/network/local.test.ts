@@ -319,30 +319,27 @@ for (const [family, address] of [
       await host.call('removeNetwork', 'lan');
     });
     const { namespacePath } = await host.call('setUp', request('neighbour', [on('lan')]));
-    const entry = async (verb: string, ...rest: string[]): Promise<string> =>
-      (
-        await runOrThrow('nsenter', [
-          `--net=${namespacePath}`,
-          'ip',
-          'neighbour',
-          verb,
-          address,
-          'dev',
-          'eth0',
-          ...rest,
-        ])
-      ).stdout;
+    const inNeighbour = async (...command: string[]): Promise<string> =>
+      (await runOrThrow('nsenter', [`--net=${namespacePath}`, ...command])).stdout;
+    const entry = (verb: string, ...rest: string[]): Promise<string> =>
+      inNeighbour('ip', 'neighbour', verb, address, 'dev', 'eth0', ...rest);
     const makeStale = (): Promise<string> => entry('replace', 'lladdr', '02:00:00:00:00:01', 'nud', 'stale');
     const learns = (mac: string | undefined): Promise<unknown> =>
       eventually(async () => assert.match(await entry('show'), new RegExp(`lladdr ${mac}`)));
     const attachment = on('lan', family === 'IPv4' ? { ipv4: address } : { ipv6: address });
 
+    // The neighbour misses the first announcement, and gets another. With ARP, each is a request and a reply.
+    const [match, packets] = family === 'IPv4' ? [`arp saddr ip ${address}`, 2] : ['icmpv6 type nd-neighbor-advert', 1];
+    await inNeighbour(
+      'nft',
+      `table netdev loss {
+        chain in { type filter hook ingress device eth0 priority 0; ${match} numgen inc mod 100 < ${packets} counter drop; }
+      }`,
+    );
     await makeStale();
     const { endpoints } = await host.call('setUp', request('mover', [attachment]));
     await learns(endpoints[0]?.mac);
-    // A neighbour that missed the first announcement gets another.
-    await makeStale();
-    await learns(endpoints[0]?.mac);
+    assert.match(await inNeighbour('nft', 'list', 'ruleset'), new RegExp(`counter packets ${packets} `));
 
     await host.call('tearDown', 'mover-id');
     await host.call('setUp', request('mover', []));
