@@ -10,6 +10,7 @@ import type { ChangeEvent, Transaction, View } from '../store/index.ts';
 import type { Disk } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
 import type { Need } from './needs.ts';
+import type { Incident } from './request-incident.ts';
 
 export { tsctl } from '../../proto/base/text/command-line.ts';
 export { commandOf, suggest, suggestOn, type Remedy } from '../../proto/model/health/remedy.ts';
@@ -92,6 +93,8 @@ export type Verdict = (
       readonly listDelayMs?: number;
       /** Set if the fault no longer shows, and the entry stays only in case it returns. Such a verdict starts no alert. */
       readonly hasStopped?: boolean;
+      /** The requests that showed the fault, by which the check judges the later ones. */
+      readonly incident?: Incident;
       /**
        * Set if the problem is a single event, such as a failed move. `end` is set once its consequences are over, which may be before
        * anyone has seen it.
@@ -100,9 +103,15 @@ export type Verdict = (
     }
   /**
    * The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. With `hasNewCause`, the ending
-   * does not call the incident resolved.
+   * does not call the incident resolved. `windowMs` is set if the verdict rests on the lack of a fault in the reports of that long. It then
+   * ends no stored problem until the leader has observed for as long.
    */
-  | { readonly state: 'ok' | 'removed'; readonly cause: string; readonly hasNewCause?: true }
+  | {
+      readonly state: 'ok' | 'removed';
+      readonly cause: string;
+      readonly hasNewCause?: true;
+      readonly windowMs?: number;
+    }
   /**
    * The subject's state is unknown, which neither starts nor ends a problem. `unchecked` tells the user what is unknown and why. Set it
    * unless another entry explains the lack of evidence.
@@ -119,7 +128,39 @@ export const unknown: Verdict = { state: 'unknown' };
 /** Like `unknown`, but it also takes the problem off the list, because another check reports whatever is still wrong. */
 export const covered: Verdict = { state: 'unknown', isCovered: true };
 
-/** Detects one kind of problem. A subject is the ID of an object that can have the problem, such as a node or a service. */
+/** A node's report of flows and path health, with the facts that it has changed. */
+export interface FlowChanges {
+  readonly report: NodeReport;
+  readonly links: readonly string[];
+  /** The subjects of the connections and the lookups that have failed lately. */
+  readonly connections: readonly string[];
+  readonly lookups: readonly string[];
+  /** The services with a domain whose connections a policy has denied. */
+  readonly deniedServiceIds: readonly string[];
+  /** The services with a published port that is blocked, or was until now. */
+  readonly probedServiceIds: readonly string[];
+}
+
+/** A node's report of resource usage and requests, with the facts that it has changed. */
+export interface StatsChanges {
+  readonly report: NodeReport;
+  readonly wasSilent: boolean;
+  readonly hasClockMoved: boolean;
+  /** The node's tasks that are frozen, or were until now. */
+  readonly frozenTaskIds: readonly string[];
+}
+
+export interface Context {
+  readonly nowMs: number;
+  readonly isOpen: boolean;
+  /** Whether a listed problem needs the object that the subject's entry says is broken. */
+  readonly isNeeded?: boolean;
+}
+
+/**
+ * Detects one kind of problem. A subject is the ID of an object that can have the problem, such as a node or a service. A check keeps no
+ * state: its functions only read the store and the `Facts`.
+ */
 export interface Check {
   readonly kind: ProblemKind;
   /** How long a verdict must hold before notification targets are told. There is no delay by default. */
@@ -137,18 +178,15 @@ export interface Check {
   readonly subjects: (view: View) => readonly string[];
   /** The subjects whose verdict a change can affect. */
   readonly affected: (event: ChangeEvent, view: View) => readonly string[];
-  /** Records a node's report of flows and path health, and returns the subjects whose verdict it can affect. */
-  readonly observeFlows?: (view: View, report: NodeReport, nowMs: number) => readonly string[];
-  /** Records a node's report of resource usage and requests, and returns the subjects whose verdict it can affect. */
-  readonly observeStats?: (view: View, report: NodeReport, nowMs: number) => readonly string[];
-  /** Returns the subjects whose verdict a change in the status of a node's proxy can affect. */
-  readonly observeProxy?: (view: View, nodeId: string) => readonly string[];
-  /** `isNeeded` is set if a listed problem needs the object that the subject's entry says is broken. */
-  readonly judge: (
-    view: View,
-    subject: string,
-    context: { nowMs: number; isOpen: boolean; isNeeded?: boolean },
-  ) => Verdict;
+  readonly affectedByFlows?: (view: View, changes: FlowChanges, nowMs: number) => readonly string[];
+  readonly affectedByStats?: (view: View, changes: StatsChanges, nowMs: number) => readonly string[];
+  /** The subjects whose verdict a change in the status of a node's proxy can affect. */
+  readonly affectedByProxy?: (view: View, nodeId: string) => readonly string[];
+  /** The kind whose verdicts on the same subject this check reads. A subject is judged again when those change. */
+  readonly follows?: ProblemKind;
+  /** How long a healthy subject's earlier verdicts are kept for the checks. */
+  readonly historyMs?: number;
+  readonly judge: (view: View, subject: string, context: Context) => Verdict;
 }
 
 export function delayMsOf(view: View, check: Check, verdict: Verdict): number {

@@ -1,6 +1,7 @@
 export { durationText, flapMs, timeText } from './check.ts';
 export { configuredServices } from './checks/dependencies.ts';
-export { Detector, recoveryMs, type DetectorOptions, type HealthList } from './detector.ts';
+export { recoveryMs } from './alerts.ts';
+export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export type { Finding } from './finding.ts';
 export { recordFindings } from './record-findings.ts';

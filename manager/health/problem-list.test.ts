@@ -9,10 +9,10 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Check } from './check.ts';
 import { withCauses } from './checks/causes.ts';
 import { diskLow, poolLow } from './checks/nodes.ts';
-import { dnsServerDown } from './network/dns-servers.ts';
-import { Traffic } from './network/traffic.ts';
+import type { Facts } from './facts/index.ts';
 import { ProblemList } from './problem-list.ts';
 import { bindFilling, poolFilling } from './risks/space.ts';
+import { emptyFacts } from './testing/facts.ts';
 
 /** The mount of each stack's only service. All of them run on node `a`, except for `elsewhere`. */
 const mounts: Record<string, MountInput> = {
@@ -36,12 +36,18 @@ const failing = withCauses(
       description: { object: id, title: id, cause: '', remedy: logsRemedy(id), logSource: id, serviceIds: [id] },
     }),
   },
-  new Traffic(),
-  dnsServerDown(),
+  emptyFacts(),
 );
 
 /** Returns the stacks that see the disk's entry, and the stacks whose failure is listed under it. */
-async function stacksOf(t: TestContext, check: Check, stats: NodeStatsInput, nowMs = 0): Promise<string[][]> {
+async function stacksOf(
+  t: TestContext,
+  createCheck: (facts: Facts) => Check,
+  stats: NodeStatsInput,
+  nowMs = 0,
+): Promise<string[][]> {
+  const facts = emptyFacts();
+  const check = createCheck(facts);
   const { store } = await startWithNodes(t);
   await store.update((tx) => {
     const pressure = check.kind.endsWith('-low') && { diskPressure: 'low', poolPressure: 'low' };
@@ -67,7 +73,7 @@ async function stacksOf(t: TestContext, check: Check, stats: NodeStatsInput, now
     list.record(view, { id: `${one.kind}/${subject}`, check: one, verdict }, atMs);
   };
   for (const stack of stacks) record(failing, stack, 0);
-  check.observeStats?.(view, decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })), nowMs);
+  facts.addStats(view, decode('NodeReport', encode('NodeReport', { nodeId: 'a', stats })), nowMs);
   record(check, 'a', nowMs);
   const entriesOf = (stack: string) => {
     const { problems, risks } = list.list(view, [check, failing], { stack, nowMs });
@@ -82,19 +88,19 @@ async function stacksOf(t: TestContext, check: Check, stats: NodeStatsInput, now
 test('the disk of a bind mount concerns the stacks that write to it, and explains their failures once it is full', async (t) => {
   const stats = { bindPath: '/srv/pg', otherBinds: { paths: ['/srv/a'] }, bindBytes: 100, bindTotalBytes: 100 };
   const writers = ['bind', 'neighbour'];
-  assert.deepEqual(await stacksOf(t, bindFilling(), stats), [writers, writers]);
-  assert.deepEqual(await stacksOf(t, bindFilling(), { ...stats, bindBytes: 90 }), [writers, []]);
-  assert.deepEqual(await stacksOf(t, bindFilling(), stats, 120_000), [writers, []], 'the failures are older');
+  assert.deepEqual(await stacksOf(t, bindFilling, stats), [writers, writers]);
+  assert.deepEqual(await stacksOf(t, bindFilling, { ...stats, bindBytes: 90 }), [writers, []]);
+  assert.deepEqual(await stacksOf(t, bindFilling, stats, 120_000), [writers, []], 'the failures are older');
 });
 
 test('the pool concerns only the stacks with a replicated volume', async (t) => {
   const stats = { poolBytes: 100, poolTotalBytes: 100 };
-  assert.deepEqual(await stacksOf(t, poolLow(), stats), [['replicated'], ['replicated']]);
-  assert.deepEqual(await stacksOf(t, poolFilling(), { ...stats, poolBytes: 90 }), [['replicated'], []]);
+  assert.deepEqual(await stacksOf(t, poolLow, stats), [['replicated'], ['replicated']]);
+  assert.deepEqual(await stacksOf(t, poolFilling, { ...stats, poolBytes: 90 }), [['replicated'], []]);
 });
 
 test("a node's own disk concerns every stack on the node", async (t) => {
   const local = stacks.filter((stack) => stack !== 'elsewhere');
-  assert.deepEqual(await stacksOf(t, diskLow(), { diskBytes: 100, diskTotalBytes: 100 }), [local, local]);
-  assert.deepEqual(await stacksOf(t, diskLow(), { diskBytes: 96, diskTotalBytes: 100 }), [local, []]);
+  assert.deepEqual(await stacksOf(t, diskLow, { diskBytes: 100, diskTotalBytes: 100 }), [local, local]);
+  assert.deepEqual(await stacksOf(t, diskLow, { diskBytes: 96, diskTotalBytes: 100 }), [local, []]);
 });

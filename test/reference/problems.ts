@@ -1,23 +1,15 @@
 import assert from 'node:assert/strict';
-import { ProxyReports } from '../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../manager/health/checks/index.ts';
-import { HostProbes } from '../../manager/health/host-probes.ts';
+import { emptyFacts } from '../../manager/health/testing/facts.ts';
 import { problemKinds, riskKinds } from '../../manager/health/kinds.ts';
 import { Store } from '../../manager/store/index.ts';
-import { RequestHistory } from '../../manager/routes/index.ts';
-import { systemClock } from '../../proto/base/index.ts';
 import { quorumLostKind } from '../../proto/model/health/quorum.ts';
 import { durationWords, type Tables } from './tables.ts';
 
 /** The kinds of problem and risk, with their checks' delays in a cluster that has the default settings. */
 export function problemTables(): Tables {
   const view = new Store({ proposer: { propose: () => assert.fail('nothing is written') } }).view();
-  const checks = createChecks({
-    proxyReports: new ProxyReports(),
-    hostProbes: new HostProbes({ now: () => 0 }, undefined),
-    requests: new RequestHistory(systemClock),
-    repositoryProbe: undefined,
-  });
+  const checks = createChecks(emptyFacts());
   const sentAfter = (kind: string): string => {
     if (kind === quorumLostKind) return 'when the quorum is back';
     const check = checks.find((one) => one.kind === kind) ?? assert.fail(`no check reports ${kind}`);

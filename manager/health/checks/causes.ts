@@ -12,92 +12,89 @@ import { isRollback, isUndone } from '../../../proto/model/stacks/deployment.ts'
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
 import { partsForTask, type ChangeEvent, type View } from '../../store/index.ts';
+import { isFailing, sinceMsOf } from '../alert-history.ts';
 import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
-import type { DnsServerCheck } from '../network/dns-servers.ts';
-import type { Traffic } from '../network/traffic.ts';
+import type { Facts } from '../facts/index.ts';
+import { silentServersOf } from '../network/dns-servers.ts';
 import { withRecentRelease } from '../remedies/recent-release.ts';
 import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
 import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
 import { isNewTask } from './failed-requests.ts';
-import type { LinkCheck } from './links.ts';
+import { faultyPeersOf } from './links.ts';
 import { isCrashing } from './services.ts';
 
 /** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
 const usedMs = 120_000;
 
 /** Adds the objects that a service needs to the verdicts of a check whose subjects are services. */
-export function withCauses(
-  check: Check,
-  traffic: Traffic,
-  ofDns: DnsServerCheck,
-  links: readonly LinkCheck[] = [],
-): Check {
-  /** Since when each service has been failing. */
-  const failing = new Map<string, number>();
-  let watchedSinceMs = Infinity;
-  const dependenciesOf = (
-    view: View,
-    service: Service,
-    { suspectTaskIds = [] }: Description,
-    nowMs: number,
-  ): Dependency[] => {
-    const used = usedServices(view, service, traffic, (failing.get(service.id) ?? nowMs) - usedMs, suspectTaskIds);
-    // The configuration says only what a service may use, so it counts only while the flows cannot say what it does use.
-    const configured = nowMs < watchedSinceMs + usedMs ? configuredServices(view, service) : [];
-    const unseen = configured.filter(({ id }) => !used.some((one) => one.service.id === id));
-    return [...used, ...unseen.map((one) => ({ service: one, connections: [] }))];
-  };
+export function withCauses(check: Check, facts: Facts): Check {
+  const sinceMsOfFault = (id: string): number | undefined =>
+    sinceMsOf(facts.verdicts.periodsOf(check.kind, id), isFailing);
+  const failingIds = (): string[] =>
+    facts.verdicts.watched(check.kind).filter((id) => sinceMsOfFault(id) !== undefined);
   return {
     ...check,
-    affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failing.keys() : [])],
-    observeFlows(view, report, nowMs) {
-      watchedSinceMs = Math.min(watchedSinceMs, nowMs);
-      const records = failing.size === 0 ? [] : [...report.flows, ...report.dnsFailures];
+    affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failingIds() : [])],
+    affectedByFlows(view, changes, nowMs) {
+      const [{ report }, failing] = [changes, failingIds()];
+      const records = failing.length === 0 ? [] : [...report.flows, ...report.dnsFailures];
       const names = new Set(records.map(({ source }) => source.service));
-      const clients = [...names].flatMap((name) => view.byName('SERVICE', name)?.id ?? []);
-      const hasFaultyLink = links.some((one) => one.faultyPeersOf(report.nodeId).length > 0);
-      const changed = hasFaultyLink ? failing.keys() : clients.filter((id) => failing.has(id));
-      return [...(check.observeFlows?.(view, report, nowMs) ?? []), ...changed];
+      const isClient = (id: string): boolean => names.has(view.get('SERVICE', id)?.spec.name ?? '');
+      const changed = changes.links.length > 0 ? failing : failing.filter(isClient);
+      return [...(check.affectedByFlows?.(view, changes, nowMs) ?? []), ...changed];
     },
     judge(view, id, context) {
       const { nowMs } = context;
       const verdict = check.judge(view, id, context);
       const service = view.get('SERVICE', id);
-      if (verdict.state !== 'failing' || service === undefined) {
-        failing.delete(id);
-        return verdict;
-      }
-      failing.set(id, failing.get(id) ?? nowMs);
-      const own = verdict.description;
-      const nodeIds = nodesOfFault(view, service, own, nowMs);
-      const parts = view.tasksOfService(id).flatMap((task) => partsForTask(task, view));
-      const ofNodes = needsOfNodes(view, nodeIds, parts);
-      const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
-      const isOfApplication = own.logSource !== undefined;
-      const dependencies =
-        isOfApplication || own.isUnanswered === true ? dependenciesOf(view, service, own, nowMs) : [];
-      // Other services and full disks can explain only a failure of the application itself.
-      const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
-      const sinceMs = failing.get(id) ?? nowMs;
-      const releases = failedReleases(view, service, sinceMs);
-      const ofLinks = needsOfLinks(view, links, { service, description: own, nodeIds, dependencies });
-      const needs = [
-        ...(description.needs ?? []),
-        ...ofDns.neededBy(id),
-        ...releases,
-        ...volumesOf(view, id),
-        ...ofLinks,
-        ...(nodeIds.length > 0 ? [need('sessions', ...new Set(nodeIds))] : []),
-      ];
-      const isExplained =
-        [...ofNodes, ...ofDns.neededBy(id), ...releases, ...ofLinks].length > 0 ||
-        nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
-        dependencies.some((one) => explain(view, one, nowMs) !== undefined);
-      const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
-      return { ...verdict, description: { ...advised, needs } };
+      if (verdict.state !== 'failing' || service === undefined) return verdict;
+      const times = { sinceMs: sinceMsOfFault(id) ?? nowMs, nowMs };
+      return { ...verdict, description: explainFault(view, facts, service, verdict.description, times) };
     },
   };
+}
+
+/** `sinceMs` is when the entry's check first found the fault. */
+function explainFault(
+  view: View,
+  facts: Facts,
+  service: Service,
+  own: Description,
+  { sinceMs, nowMs }: { readonly sinceMs: number; readonly nowMs: number },
+): Description {
+  const { id } = service;
+  const nodeIds = nodesOfFault(view, service, own, nowMs);
+  const parts = view.tasksOfService(id).flatMap((task) => partsForTask(task, view));
+  const ofNodes = needsOfNodes(view, nodeIds, parts);
+  const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
+  const isOfApplication = own.logSource !== undefined;
+  const used = usedServices(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? []);
+  const configured = nowMs < facts.startedAtMs + usedMs ? configuredServices(view, service) : [];
+  const unseen = configured.filter(({ id }) => !used.some((one) => one.service.id === id));
+  const dependencies =
+    isOfApplication || own.isUnanswered === true
+      ? [...used, ...unseen.map((one) => ({ service: one, connections: [] }))]
+      : [];
+  // Other services and full disks can explain only a failure of the application itself.
+  const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
+  const releases = failedReleases(view, service, sinceMs);
+  const ofDns = silentServersOf(view, facts, id, nowMs);
+  const ofLinks = needsOfLinks(view, facts, { service, description: own, nodeIds, dependencies });
+  const needs = [
+    ...(description.needs ?? []),
+    ...ofDns,
+    ...releases,
+    ...volumesOf(view, id),
+    ...ofLinks,
+    ...(nodeIds.length > 0 ? [need('sessions', ...new Set(nodeIds))] : []),
+  ];
+  const isExplained =
+    [...ofNodes, ...ofDns, ...releases, ...ofLinks].length > 0 ||
+    nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
+    dependencies.some((one) => explain(view, one, nowMs) !== undefined);
+  const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
+  return { ...advised, needs };
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */
@@ -121,11 +118,7 @@ interface ServiceFault {
  * The faulty links that a service's traffic crosses. Like nodes, they explain its fault only if it shows on no node whose links work. A link
  * to a proxy can delay or lose a response, but cannot make the application answer with an error.
  */
-function needsOfLinks(
-  view: View,
-  links: readonly LinkCheck[],
-  { service, description, nodeIds, dependencies }: ServiceFault,
-): Need[] {
+function needsOfLinks(view: View, facts: Facts, { service, description, nodeIds, dependencies }: ServiceFault): Need[] {
   if (description.updateDoubt !== undefined) return [];
   const nodesOf = ({ id }: Service): string[] =>
     view
@@ -140,8 +133,7 @@ function needsOfLinks(
     return called.has(peerId) || (node !== undefined && runsProxy(node, ingressSettingsOf(view)));
   };
   const byNode = [...new Set(nodeIds.length > 0 ? nodeIds : nodesOf(service))].map((id) =>
-    links
-      .flatMap((one) => one.faultyPeersOf(id))
+    faultyPeersOf(facts, id)
       .filter(isUsed)
       .map((peerId) => need('link', id, peerId)),
   );

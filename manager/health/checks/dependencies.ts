@@ -9,7 +9,7 @@ import { hasSameRuntime } from '../../../proto/model/services/up-to-date.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import { nameOf, need, type Need, type Remedy } from '../check.ts';
-import { ruleOf, type Connection, type Traffic, type Users } from '../network/traffic.ts';
+import { ruleOf, type Connection, type Traffic, type Users } from '../facts/traffic.ts';
 import { startRemedy } from '../remedies/start-advice.ts';
 
 export interface Dependency {

@@ -2,9 +2,10 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
-import { isStandby, type RequestHistory, type RouteFault } from '../../routes/index.ts';
+import { isStandby, type RouteFault } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import type { Denial, Denials } from './denials.ts';
+import type { Denial } from '../facts/denials.ts';
+import type { Facts } from '../facts/index.ts';
 import { isConfined, outageMsOf, recentMs, refineFault, suspectsSince } from './failed-requests.ts';
 import { listeningPortOf } from '../remedies/port-advice.ts';
 import { faultOf, isCrashing } from './services.ts';
@@ -22,13 +23,6 @@ export interface DomainFailure {
   readonly service: Service;
   readonly fault: DomainFault;
   readonly nowMs: number;
-}
-
-interface Evidence {
-  readonly history: RequestHistory;
-  readonly denials: Denials;
-  /** The IDs of the services that `requests-failing` reports. */
-  readonly failingServiceIds: ReadonlySet<string>;
 }
 
 export interface FailingRequests {
@@ -60,7 +54,7 @@ export type Diagnosis =
   | FailingRequests;
 
 /** Returns the first cause that fits. */
-export function diagnose(failure: DomainFailure, evidence: Evidence): Diagnosis {
+export function diagnose(failure: DomainFailure, facts: Facts): Diagnosis {
   const { view, service, fault, nowMs } = failure;
   if (fault.hasNoReadyTask) return diagnoseOutage(failure);
   if (fault.nodeIds === undefined) return { kind: 'unusable-route', isStandby: isStandby(view, service, fault.route) };
@@ -68,8 +62,8 @@ export function diagnose(failure: DomainFailure, evidence: Evidence): Diagnosis 
   const listeningPort = fault.kind === 'ROUTE_FAULT_REFUSED' ? listeningPortOf(view, service) : undefined;
   if (listeningPort !== undefined) return { kind: 'wrong-port', listeningPort };
   if (fault.isUnreachable === true || fault.kind === 'ROUTE_FAULT_LABELS') return { kind: 'unreachable' };
-  const denial = evidence.denials.get(service.id, nowMs);
-  return denial === undefined ? diagnoseRequests(failure, evidence) : { kind: 'denied-by-policy', denial };
+  const denial = facts.denials.get(service.id, nowMs);
+  return denial === undefined ? diagnoseRequests(failure, facts) : { kind: 'denied-by-policy', denial };
 }
 
 function diagnoseOutage({ view, service, nowMs }: DomainFailure): Diagnosis {
@@ -80,14 +74,14 @@ function diagnoseOutage({ view, service, nowMs }: DomainFailure): Diagnosis {
 
 function diagnoseRequests(
   { view, service, fault, nowMs }: DomainFailure,
-  { history, failingServiceIds }: Evidence,
+  { sources: { requests: history }, verdicts }: Facts,
 ): Diagnosis {
   const { id } = service;
   const isStalled = fault.kind === 'ROUTE_FAULT_STALLED';
   const isOfTask = isConfined(history, service, fault, nowMs);
+  const isServiceFailing = verdicts.periodsOf('requests-failing', id).at(-1)?.verdict.state === 'failing';
   // While the whole service fails a share of its requests, chance decides which of its tasks looks worst at a given moment.
-  if (!isStalled && !isOfTask && fault.health === 'degraded' && failingServiceIds.has(id))
-    return { kind: 'failing-service' };
+  if (!isStalled && !isOfTask && fault.health === 'degraded' && isServiceFailing) return { kind: 'failing-service' };
   const refined = isStalled ? undefined : refineFault(history, service, fault, nowMs);
   const suspects = suspectsSince(view, history, service, nowMs - recentMs);
   return {

@@ -9,39 +9,35 @@ import {
   judgeTasks,
   needsTasks,
   servedRoutes,
-  type RequestHistory,
 } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { flapMs, type Check } from '../check.ts';
-import type { Denials } from './denials.ts';
+import type { Facts } from '../facts/index.ts';
+import type { ProxyReports } from '../facts/proxy-reports.ts';
 import { diagnose, type DomainFault } from './domain-diagnosis.ts';
 import { verdictOf } from './domain-verdict.ts';
-import { routedIds, type ProxyReports } from './proxies.ts';
+import { relapseMs } from './outages.ts';
+import { routedIds } from './proxies.ts';
 
-/**
- * Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report.
- * `failingServiceIds` has the IDs of the services that `requests-failing` reports.
- */
-export function domainFailing(
-  reports: ProxyReports,
-  history: RequestHistory,
-  denials: Denials,
-  failingServiceIds: ReadonlySet<string>,
-): Check {
+/** Detects services whose domains are not served properly. It leaves out what `proxy-failed`, `tasks-failing` and `crash-loop` report. */
+export function domainFailing(facts: Facts): Check {
   return {
     kind: 'domain-failing',
     delayMs: () => flapMs,
+    historyMs: relapseMs,
     subjects: routedIds,
     affected: affectedServices,
+    affectedByFlows: (_, { deniedServiceIds }) => deniedServiceIds,
+    affectedByProxy: routedIds,
     judge(view, id, { nowMs }) {
       const service = view.get('SERVICE', id);
       if (service === undefined || hostsOf(service).length === 0)
         return { state: 'removed', cause: 'the domain was removed' };
       if (service.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
-      const fault = findFault(view, service, reports, nowMs);
+      const fault = findFault(view, service, facts.proxies, nowMs);
       if (fault === undefined) return { state: 'ok', cause: 'its domains no longer fail' };
       const failure = { view, service, fault, nowMs };
-      return verdictOf(failure, diagnose(failure, { history, denials, failingServiceIds }));
+      return verdictOf(failure, diagnose(failure, facts));
     },
   };
 }

@@ -1,15 +1,14 @@
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { flapMs, nameOf, need, suggest, unknown, type Check, type Description } from '../check.ts';
-import { reportMsMax } from '../risks/node-stats.ts';
+import type { Facts } from '../facts/index.ts';
+import { reportMsMax } from '../facts/node-reports.ts';
 import { namesText } from '../risks/risk.ts';
 
 const subject = 'cluster';
 
 /** Lists the nodes that are up, but whose reports do not reach the event bus on `busNodeId`. Without that node, it gives no verdict. */
-export function reportsMissing(busNodeId: string | undefined): Check {
-  /** When each ready node last reported, or else when it was first found to be ready. */
-  const heardAtMs = new Map<string, number>();
+export function reportsMissing({ sources: { busNodeId }, nodes: reports }: Facts): Check {
   return {
     kind: 'reports-missing',
     delayMs: () => flapMs,
@@ -21,21 +20,17 @@ export function reportsMissing(busNodeId: string | undefined): Check {
       (event.action === 'removed' || event.object.status.state !== event.previous?.status.state)
         ? [subject]
         : [],
-    observeStats(_, { nodeId }, nowMs) {
-      const wasSilent = nowMs >= (heardAtMs.get(nodeId) ?? nowMs) + reportMsMax;
-      heardAtMs.set(nodeId, nowMs);
-      return wasSilent ? [subject] : [];
-    },
+    affectedByStats: (_, { wasSilent }) => (wasSilent ? [subject] : []),
     judge(view, _, { nowMs, isOpen }) {
       const leader = view.get('NODE', busNodeId ?? '');
       if (leader === undefined) return unknown;
       const nodes = view.list('NODE').filter((node) => node.status.state === 'READY' && versionOf(node) >= 2);
-      for (const id of new Set(heardAtMs.keys()).difference(new Set(nodes.map((node) => node.id))))
-        heardAtMs.delete(id);
-      // A new leader takes the silence of an open problem to continue until it hears from the nodes.
-      const isInherited = isOpen && heardAtMs.size === 0;
-      for (const { id } of nodes) if (!heardAtMs.has(id)) heardAtMs.set(id, isInherited ? nowMs - reportMsMax : nowMs);
-      const dueMsOf = ({ id }: Node): number => (heardAtMs.get(id) ?? nowMs) + reportMsMax;
+      const dueMsOf = ({ id }: Node): number => {
+        const heardAtMs = reports.heardAtMsOf(id);
+        // An open problem continues until the node is heard.
+        if (heardAtMs === undefined && isOpen) return nowMs;
+        return Math.max(heardAtMs ?? 0, reports.readyAtMsOf(id)) + reportMsMax;
+      };
       const silent = nodes.filter((node) => dueMsOf(node) <= nowMs);
       const expiresAtMs = Math.min(nowMs + reportMsMax, ...nodes.map(dueMsOf).filter((atMs) => atMs > nowMs));
       const [first] = silent;

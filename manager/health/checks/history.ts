@@ -1,13 +1,11 @@
-import { aheadMsMax, type LeaderHistory } from '../../dispatcher/index.ts';
-import type { RaftNode } from '../../raft/index.ts';
+import { aheadMsMax } from '../../dispatcher/index.ts';
 import type { View } from '../../store/index.ts';
 import { endWithAdvice, suggest, type Check, type Remedy } from '../check.ts';
-
-export type NodesAhead = Pick<LeaderHistory, 'nodesAhead' | 'idsAhead' | 'changes'>;
+import type { Facts } from '../facts/index.ts';
 
 export const historySubject = 'cluster';
 
-export function stateOutdated(history: NodesAhead | undefined, raft: Pick<RaftNode, 'status'> | undefined): Check {
+export function stateOutdated({ sources: { history, raft } }: Facts): Check {
   return {
     kind: 'state-outdated',
     listDelayMs: 0,

@@ -4,6 +4,7 @@ import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 import { flapMs, remedyForSome, suggest, type Check, type Description, type Remedy } from '../check.ts';
+import type { Facts } from '../facts/index.ts';
 import { nodeCheck } from '../network/audit-checks.ts';
 
 /** An import whose client has gone away after the deploy. Its subject is a stack's name. */
@@ -37,7 +38,7 @@ export const importUnfinished: Check = {
 };
 
 /** Docker runs a project on a node again, while the cluster still has the stack that it was imported as. */
-export function dockerCopyRunning(): Check {
+export function dockerCopyRunning(facts: Facts): Check {
   const describe = (audit: NodeAudit, node: string, view: View): Omit<Description, 'object'> => {
     const copies = copiesOfStacks(audit, view);
     const forStack = (_: View, name: string): Description | undefined => {
@@ -46,7 +47,7 @@ export function dockerCopyRunning(): Check {
     };
     return { ...describeCopies(copies, node), nodeIds: [], forStack };
   };
-  return nodeCheck('docker-copy-running', (audit, view) => copiesOfStacks(audit, view).length > 0, describe, 0);
+  return nodeCheck(facts, 'docker-copy-running', (audit, view) => copiesOfStacks(audit, view).length > 0, describe, 0);
 }
 
 /** Leaves out the projects whose stack the user has removed, in order to go back to Docker. */

@@ -31,7 +31,8 @@ import {
 } from '../check.ts';
 import { nodeDisk, poolDisk, type Disk } from '../disks.ts';
 import type { ProblemKind } from '../kinds.ts';
-import { reportMsMax, type StatsReport } from '../risks/node-stats.ts';
+import type { Facts } from '../facts/index.ts';
+import { reportMsMax, type StatsReport } from '../facts/node-reports.ts';
 import { bytesText } from '../risks/risk.ts';
 import { inodeShortage, spaceAdvice } from '../risks/space.ts';
 
@@ -186,25 +187,22 @@ function shortageOf(hostname: string, pressure: string, usage: Usage = { usedByt
 }
 
 function spaceCheck(
+  { nodes }: Facts,
   kind: ProblemKind,
   what: string,
   disk: Disk,
   causeOf: (description: Node['description']) => string | undefined,
   usageOf: (stats: StatsReport['stats']) => Usage,
 ): Check {
-  /** The usage in each node's last report. */
-  const reported = new Map<string, Usage & { readonly atMs: number }>();
   const judge = (view: View, nodeId: string, { nowMs }: { nowMs: number }): Verdict => {
     const node = memberOf(view, nodeId);
-    if (node === undefined) reported.delete(nodeId);
     if (node === undefined) return nodeRemoved;
     if (node.status.state !== 'READY') return unknown;
     const pressure = causeOf(node.description);
     if (pressure === undefined) return { state: 'ok', cause: `the ${what} has enough space again` };
     const object = nameOf(node);
-    const last = reported.get(nodeId);
-    const usage = last !== undefined && nowMs < last.atMs + reportMsMax ? last : undefined;
-    const { state, isFull, ...advice } = shortageOf(object, pressure, usage);
+    const last = nodes.freshStatsOf(nodeId, nowMs);
+    const { state, isFull, ...advice } = shortageOf(object, pressure, last && usageOf(last.value.stats));
     const title = `the ${what} of node ${object} is ${state}`;
     return {
       state: 'failing',
@@ -215,7 +213,7 @@ function spaceCheck(
         nodeIds: [nodeId],
         disk: { ...disk, isFull },
       },
-      ...(usage !== undefined && { expiresAtMs: usage.atMs + reportMsMax }),
+      ...(last !== undefined && { expiresAtMs: last.atMs + reportMsMax }),
     };
   };
   return {
@@ -223,17 +221,16 @@ function spaceCheck(
     kind,
     delayMs: () => flapMs,
     judge,
-    observeStats(view, { nodeId, stats }, nowMs) {
+    affectedByStats(view, { report: { nodeId } }) {
       const node = memberOf(view, nodeId);
-      if (stats === undefined || node === undefined) return [];
-      reported.set(nodeId, { ...usageOf(stats), atMs: nowMs });
-      return causeOf(node.description) === undefined ? [] : [nodeId];
+      return node === undefined || causeOf(node.description) === undefined ? [] : [nodeId];
     },
   };
 }
 
-export function diskLow(): Check {
+export function diskLow(facts: Facts): Check {
   return spaceCheck(
+    facts,
     'disk-low',
     'disk',
     nodeDisk,
@@ -248,8 +245,9 @@ export function diskLow(): Check {
   );
 }
 
-export function poolLow(): Check {
+export function poolLow(facts: Facts): Check {
   return spaceCheck(
+    facts,
     'pool-low',
     'volume pool',
     poolDisk,

@@ -1,11 +1,9 @@
-import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
-import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
-import { failingStatuses } from '../../../proto/model/routes/request-stats.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { noIngressNode, proxyErrorOf } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, need, suggest, type Check, type Remedy, type Verdict } from '../check.ts';
+import type { Facts } from '../facts/index.ts';
 import { memberOf } from './nodes.ts';
 
 /** The placeholder node ID under which the problem `proxy-failed` is reported while there is no ingress node. */
@@ -13,45 +11,8 @@ const anyNode = 'any';
 
 export const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
-function hasFault({ error, refused, tasks }: ProxyStatus): boolean {
-  const { faults = [], suspects = [], flaws = [], drops = [], answers } = tasks ?? {};
-  if (answers?.bad.some(({ status }) => failingStatuses.has(status))) return true;
-  return (
-    error !== '' || Object.keys(refused).length + faults.length + suspects.length + flaws.length + drops.length > 0
-  );
-}
-
-/** The last status of each proxy, by node ID. */
-export class ProxyReports {
-  readonly #statuses = new Map<string, ProxyStatus>();
-
-  get(nodeId: string): ProxyStatus | undefined {
-    return this.#statuses.get(nodeId);
-  }
-
-  /** Records a proxy's status, and returns whether the checks must run again. That is the case only while some proxy reports a fault. */
-  observe(nodeId: string, status: ProxyStatus | undefined): boolean {
-    const needsCheck = this.#statuses.values().some(hasFault) || (status !== undefined && hasFault(status));
-    if (status === undefined) this.#statuses.delete(nodeId);
-    else this.#statuses.set(nodeId, status);
-    return needsCheck;
-  }
-
-  /**
-   * Returns the statuses of the nodes that currently run a proxy. The others are filtered out, because a node that stops being an ingress
-   * node does not withdraw its status.
-   */
-  current(view: View): Map<string, ProxyStatus> {
-    const entries = this.#statuses.entries().filter(([id]) => {
-      const node = view.get('NODE', id);
-      return node !== undefined && runsProxy(node, ingressSettingsOf(view));
-    });
-    return new Map(entries);
-  }
-}
-
 /** Detects ingress nodes whose proxy fails, and a cluster without an ingress node. Its subjects are nodes. */
-export function proxyFailed(reports: ProxyReports): Check {
+export function proxyFailed({ proxies }: Facts): Check {
   const subjects = (view: View): string[] => [anyNode, ...view.list('NODE').map(({ id }) => id)];
   return {
     kind: 'proxy-failed',
@@ -62,6 +23,7 @@ export function proxyFailed(reports: ProxyReports): Check {
       const isRouted = kind === 'SERVICE' && [object, previous].some((one) => one && domainOf(one));
       return isRouted || kind === 'INGRESS_SETTINGS' ? subjects(view) : [];
     },
+    affectedByProxy: (_, nodeId) => [nodeId],
     judge(view, id) {
       const settings = ingressSettingsOf(view);
       const verdict = (object: string, title: string, cause: string, remedy: Remedy): Verdict => {
@@ -78,7 +40,7 @@ export function proxyFailed(reports: ProxyReports): Check {
       if (node === undefined || !isIngressNode(node, settings))
         return { state: 'removed', cause: 'the node no longer serves domains' };
       if (node.status.state === 'DOWN') return covered;
-      const cause = proxyErrorOf(node, reports.get(id));
+      const cause = proxyErrorOf(node, proxies.get(id));
       if (cause === '') return { state: 'ok', cause: 'the proxy works again' };
       return verdict(nameOf(node), `the proxy of node ${nameOf(node)} fails`, cause, suggest('doctor', nameOf(node)));
     },

@@ -6,21 +6,16 @@ import { isServing } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { nameOf, need, type Check, type Description } from '../check.ts';
-import { probePeriodMs, type HostProbes } from '../host-probes.ts';
+import { probePeriodMs } from '../facts/host-probes.ts';
+import type { Facts } from '../facts/index.ts';
 import { nodeRecoveryStep } from '../remedies/nodes.ts';
 import { routesText } from './services.ts';
 import { silentIngressNodes } from './silent-proxies.ts';
 
 /** Adds to the check of the domains that a proxy which still runs on a node that is down uses an outdated list of a service's tasks. */
-export function withStaleProxies(check: Check, probes: HostProbes): Check {
-  /** When each node last reported before it went down. Its proxy knows the tasks that were ready by then. */
-  const heardAtMs = new Map<string, number>();
+export function withStaleProxies(check: Check, { hosts, nodes: reports }: Facts): Check {
   return {
     ...check,
-    observeStats(view, report, nowMs) {
-      if (view.get('NODE', report.nodeId)?.status.state === 'READY') heardAtMs.set(report.nodeId, nowMs);
-      return check.observeStats?.(view, report, nowMs) ?? [];
-    },
     judge(view, id, context) {
       const verdict = check.judge(view, id, context);
       const service = view.get('SERVICE', id);
@@ -31,10 +26,11 @@ export function withStaleProxies(check: Check, probes: HostProbes): Check {
       if (nodes.length === 0) return verdict;
       const expiresAtMs = Math.min(verdict.expiresAtMs ?? Infinity, context.nowMs + probePeriodMs);
       for (const node of nodes) {
-        const liveness = probes.livenessOf(node);
+        const liveness = hosts.livenessOf(node);
         const step = liveness === 'host' || liveness === 'agent' ? nodeRecoveryStep(node, liveness) : undefined;
         if (step === undefined) continue;
-        const found = describe(view, service, node, heardAtMs.get(node.id) ?? node.updatedAtMs);
+        // The node's proxy knows the tasks that were ready when the node last reported.
+        const found = describe(view, service, node, reports.heardAtMsOf(node.id) ?? node.updatedAtMs);
         if (found !== undefined)
           return { state: 'failing', description: { ...found, remedy: step.remedy }, expiresAtMs };
       }

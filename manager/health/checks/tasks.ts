@@ -10,7 +10,7 @@ import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { covered, flapMs, need, suggest, type Check, type Description, type Need, type Verdict } from '../check.ts';
-import type { FrozenTasks } from '../network/frozen-tasks.ts';
+import type { FrozenTasks } from '../facts/frozen-tasks.ts';
 import type { Probes } from '../remedies/index.ts';
 import { labelAdvice } from '../remedies/placement-advice.ts';
 import { stepRecheckMs, taskStep, withStep } from '../remedies/ways.ts';
@@ -40,8 +40,7 @@ export const tasksFailing = (probes: Probes, frozen: FrozenTasks): Check => ({
     if (kind === 'NODE' && action === 'removed') return globalIds(view);
     return kind === 'SERVICE' ? [object.id] : [];
   },
-  observeStats: (view, report, nowMs) =>
-    frozen.addStats(report, nowMs).flatMap((id) => view.get('TASK', id)?.serviceId ?? []),
+  affectedByStats: (view, { frozenTaskIds }) => frozenTaskIds.flatMap((id) => view.get('TASK', id)?.serviceId ?? []),
   judge(view, id, context) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;

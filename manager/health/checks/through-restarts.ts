@@ -1,5 +1,6 @@
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
-import type { Check } from '../check.ts';
+import type { Check, Verdict } from '../check.ts';
+import type { Facts } from '../facts/index.ts';
 
 /** How long it takes to replace a task, and for the proxies to find that they cannot reach its successor. */
 const restartMs = 25_000;
@@ -8,29 +9,25 @@ const restartMs = 25_000;
  * Keeps an entry that a broken link causes while the service's tasks restart. The proxies report only on tasks that are ready, so until they
  * have probed the successors, nothing is known about that fault.
  */
-export function throughRestarts(check: Check): Check {
-  /** For each service with such an entry, until when it is kept. That time is set once the evidence has gone. */
-  const kept = new Map<string, number | undefined>();
+export function throughRestarts(check: Check, { verdicts }: Facts): Check {
   return {
     ...check,
     judge(view, id, context) {
       const { nowMs } = context;
       const verdict = check.judge(view, id, context);
-      if (verdict.state === 'failing' && verdict.description.needs?.some((one) => one.startsWith('link/'))) {
-        kept.set(id, undefined);
-        return verdict;
-      }
-      if (!kept.has(id)) return verdict;
-      const untilMs = kept.get(id) ?? nowMs + restartMs;
+      if (verdict.state === 'removed' || needsLink(verdict)) return verdict;
+      const [last, before] = verdicts.periodsOf(check.kind, id).toReversed();
+      const isKept = last?.verdict.state === 'unknown' && last.verdict.isCovered !== true;
+      if (!needsLink((isKept ? before : last)?.verdict)) return verdict;
+      const untilMs = (isKept ? last.fromMs : nowMs) + restartMs;
       const isRestarting = view
         .tasksOfService(id)
         .some((task) => hasFailed(task) && nowMs - task.status.atMs < restartMs);
-      if (verdict.state === 'removed' || !isRestarting || nowMs >= untilMs) {
-        kept.delete(id);
-        return verdict;
-      }
-      kept.set(id, untilMs);
-      return { state: 'unknown', expiresAtMs: untilMs };
+      return isRestarting && nowMs < untilMs ? { state: 'unknown', expiresAtMs: untilMs } : verdict;
     },
   };
+}
+
+function needsLink(verdict: Verdict | undefined): boolean {
+  return verdict?.state === 'failing' && verdict.description.needs?.some((one) => one.startsWith('link/')) === true;
 }

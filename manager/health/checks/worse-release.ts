@@ -48,7 +48,7 @@ export function releaseWorse(history: RequestHistory): Check {
     hasHysteresis: true,
     subjects: allServices,
     affected: ({ kind, object }) => (kind === 'SERVICE' ? [object.id] : []),
-    observeStats: (view, { requests }, nowMs) =>
+    affectedByStats: (view, { report: { requests } }, nowMs) =>
       requests.flatMap(({ serviceId }) =>
         ageMsOf(view.get('SERVICE', serviceId), nowMs) < comparedMs ? serviceId : [],
       ),

@@ -4,18 +4,17 @@ import type { ClosedPorts } from '../../../proto/gen/tallship/v1/ClosedPorts.ts'
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { portProblemOf, publishedOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
-import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, nameOf, need, suggest, type Check, type Description, type Verdict } from '../check.ts';
-import type { ProxyReports } from '../checks/proxies.ts';
 import { memberOf } from '../checks/nodes.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
+import type { Facts } from '../facts/index.ts';
+import { auditMsMax } from '../facts/node-reports.ts';
+import type { ProxyProbe } from '../facts/proxy-probes.ts';
 import type { ProblemKind } from '../kinds.ts';
 
-/** How long an audit counts. Every flow report repeats the latest one. */
-export const freshMs = 60_000;
 /** How long a fault must be reported to be listed. Two audits must have seen it, because the agent repairs most drift by itself. */
 export const confirmMs = 45_000;
 /** For how long a request that a proxy has served shows that its ports are reachable. */
@@ -31,34 +30,28 @@ const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer i
 
 /** A check of each node's own audit. `isFaulty` selects the audits that `describe` is called for. */
 export function nodeCheck(
+  { nodes, verdicts }: Facts,
   kind: ProblemKind,
   isFaulty: (audit: NodeAudit, view: View) => boolean,
   describe: (audit: NodeAudit, node: string, view: View) => Omit<Description, 'object'> | string,
   listDelayMs = confirmMs,
 ): Check {
-  const reports = new Map<string, { readonly audit: NodeAudit; readonly atMs: number }>();
   return {
     kind,
     delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
     subjects: () => [],
-    affected: ({ kind: changed, object }) => (changed === 'NODE' && reports.has(object.id) ? [object.id] : []),
-    observeFlows(view, { nodeId, audit }, atMs) {
-      if (audit === undefined) return [];
-      if (!isFaulty(audit, view) && !reports.has(nodeId) && view.get('PROBLEM', `${kind}/${nodeId}`) === undefined)
-        return [];
-      reports.set(nodeId, { audit, atMs });
-      return [nodeId];
-    },
-    judge(view, nodeId, { nowMs, isOpen }) {
+    affected: ({ kind: changed, object }) =>
+      changed === 'NODE' && verdicts.isWatched(kind, object.id) ? [object.id] : [],
+    affectedByFlows: (view, { report: { nodeId, audit } }) =>
+      audit !== undefined && (isFaulty(audit, view) || verdicts.isWatched(kind, nodeId)) ? [nodeId] : [],
+    judge(view, nodeId, { nowMs }) {
       const node = memberOf(view, nodeId);
-      const report = reports.get(nodeId);
-      if (node === undefined || (report !== undefined && !isOpen && !isFaulty(report.audit, view)))
-        reports.delete(nodeId);
+      const report = nodes.auditOf(nodeId);
       if (node === undefined) return nodeRemoved;
-      if (report === undefined || node.status.state !== 'READY' || nowMs >= report.atMs + freshMs) return covered;
-      if (!isFaulty(report.audit, view)) return { state: 'ok', cause: 'the node no longer reports it' };
-      const [object, expiresAtMs] = [nameOf(node), report.atMs + freshMs];
-      const found = describe(report.audit, object, view);
+      if (report === undefined || node.status.state !== 'READY' || nowMs >= report.atMs + auditMsMax) return covered;
+      if (!isFaulty(report.value, view)) return { state: 'ok', cause: 'the node no longer reports it' };
+      const [object, expiresAtMs] = [nameOf(node), report.atMs + auditMsMax];
+      const found = describe(report.value, object, view);
       if (typeof found === 'string') return { state: 'unknown', unchecked: found, expiresAtMs };
       return {
         state: 'failing',
@@ -70,8 +63,9 @@ export function nodeCheck(
   };
 }
 
-export function networkFault(): Check {
+export function networkFault(facts: Facts): Check {
   return nodeCheck(
+    facts,
     'network-fault',
     ({ networkFaults, error }) => networkFaults.length > 0 || error !== '',
     ({ networkFaults, hostFindings, error }, node) =>
@@ -89,8 +83,9 @@ export function networkFault(): Check {
   );
 }
 
-export function kernelTableFull(): Check {
+export function kernelTableFull(facts: Facts): Check {
   return nodeCheck(
+    facts,
     'kernel-table-full',
     ({ tables }) => tables.length > 0,
     ({ tables }, node) => {
@@ -109,8 +104,9 @@ export function kernelTableFull(): Check {
 }
 
 /** Lists what the checks of `doctor` find on a node. They are risks, because any harm that they cause is listed by its symptom. */
-export function hostUnfit(): Check {
+export function hostUnfit(facts: Facts): Check {
   const ofFindings = nodeCheck(
+    facts,
     'host-unfit',
     ({ hostFindings }) => hostFindings.length > 0,
     ({ hostFindings }, node, view) => {
@@ -135,46 +131,37 @@ export function hostUnfit(): Check {
 }
 
 /** Detects services that do not listen on a published port. */
-export function portClosed(): Check {
-  /** The reports of closed ports, by service ID and node ID. */
-  const closed = new Map<string, Map<string, ClosedPorts>>();
-  const servicesOfNode = new Map<string, string[]>();
-  let startedAtMs: number | undefined;
+export function portClosed({ nodes, verdicts }: Facts): Check {
+  const kind = 'port-closed';
   return {
-    kind: 'port-closed',
+    kind,
     delayMs: () => flapMs,
     subjects: () => [],
-    affected({ kind, object }) {
-      const id = kind === 'TASK' ? object.serviceId : object.id;
-      return closed.has(id) ? [id] : [];
+    affected({ kind: changed, object }) {
+      const id = changed === 'TASK' ? object.serviceId : object.id;
+      return verdicts.isWatched(kind, id) ? [id] : [];
     },
-    observeFlows(view, { nodeId, audit }) {
-      if (audit === undefined) return [];
-      const before = servicesOfNode.get(nodeId) ?? [];
-      for (const id of before)
-        if (closed.get(id)?.delete(nodeId) === true && closed.get(id)?.size === 0) closed.delete(id);
-      const ids = audit.closedPorts.flatMap((ports) => {
-        const id = view.byName('SERVICE', ports.service)?.id;
-        if (id !== undefined) closed.set(id, (closed.get(id) ?? new Map<string, ClosedPorts>()).set(nodeId, ports));
-        return id ?? [];
-      });
-      if (ids.length === 0) servicesOfNode.delete(nodeId);
-      else servicesOfNode.set(nodeId, ids);
-      return [...before, ...ids];
-    },
-    judge(view, id, { nowMs, isOpen }) {
-      startedAtMs ??= nowMs;
+    affectedByFlows: (view, { report: { audit } }) => [
+      ...(audit?.closedPorts ?? []).flatMap(({ service }) => view.byName('SERVICE', service)?.id ?? []),
+      ...verdicts.watched(kind),
+    ],
+    judge(view, id, { nowMs }) {
       const service = serviceOf(view, id);
       if (service === undefined) return serviceRemoved;
-      for (const ports of closed.get(id)?.values() ?? []) {
+      for (const ports of closedPortsOf(view, nodes, service)) {
         const description = describePorts(view, service, ports, nowMs);
         if (description !== undefined) return { state: 'failing', description };
       }
-      const expiresAtMs = startedAtMs + freshMs;
-      if (isOpen && nowMs < expiresAtMs) return { state: 'unknown', isCovered: true, expiresAtMs };
-      return { state: 'ok', cause: 'no published port is closed' };
+      return { state: 'ok', cause: 'no published port is closed', windowMs: auditMsMax };
     },
   };
+}
+
+/** The reports of a service's containers that do not listen on a published port. */
+export function closedPortsOf(view: View, nodes: Facts['nodes'], { id, spec }: Service): ClosedPorts[] {
+  return [...new Set(view.tasksOfService(id).map(({ nodeId }) => nodeId))]
+    .flatMap((nodeId) => nodes.auditOf(nodeId)?.value.closedPorts ?? [])
+    .filter(({ service }) => service === spec.name);
 }
 
 function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: number): Description | undefined {
@@ -201,69 +188,51 @@ function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: 
   };
 }
 
-interface Probe {
-  readonly blockedPorts: readonly number[];
-  readonly fromId: string;
-  readonly atMs: number;
-  /** When the ports were first found blocked, or `atMs` if they are open. */
-  readonly sinceMs: number;
-}
-
 /** Detects nodes whose proxy runs, but cannot be reached from another node. */
-export function proxyBlocked(proxies: ProxyReports): Check {
+export function proxyBlocked({ proxies, proxyProbes, verdicts }: Facts): Check {
   const kind = 'proxy-blocked';
-  const probes = new Map<string, Probe>();
-  /** The nodes whose proxy has been reached in this term. */
-  const reached = new Set<string>();
-  const servedAtMs = new Map<string, number>();
-  const record = ({ nodeId: fromId, audit }: NodeReport, view: View, atMs: number): string[] =>
-    (audit?.proxyProbes ?? []).flatMap(({ nodeId, blockedPorts }) => {
-      const last = probes.get(nodeId);
-      const wasBlocked = last !== undefined && last.blockedPorts.length > 0;
-      probes.set(nodeId, { blockedPorts, fromId, atMs, sinceMs: wasBlocked ? last.sinceMs : atMs });
-      if (blockedPorts.length === 0) reached.add(nodeId);
-      const isStored = view.get('PROBLEM', `${kind}/${nodeId}`) !== undefined;
-      return blockedPorts.length > 0 || wasBlocked || isStored ? [nodeId] : [];
-    });
   return {
     kind,
     delayMs: (_, state) => (state === 'ok' ? flapMs : 60_000),
     subjects: () => [],
     affected: ({ kind: changed, action, object }) => (changed === 'NODE' && action === 'removed' ? [object.id] : []),
-    observeFlows: (view, report, nowMs) => record(report, view, nowMs),
-    observeStats(_, { nodeId, requests }, nowMs) {
-      if (requests.length > 0) servedAtMs.set(nodeId, nowMs);
-      return [];
-    },
+    affectedByFlows: (_, { report: { audit } }) =>
+      (audit?.proxyProbes ?? []).flatMap(({ nodeId, blockedPorts }) =>
+        blockedPorts.length > 0 || verdicts.isWatched(kind, nodeId) ? nodeId : [],
+      ),
     judge(view, nodeId, { nowMs }) {
       const node = memberOf(view, nodeId);
-      if (node === undefined) for (const known of [probes, reached, servedAtMs]) known.delete(nodeId);
       if (node === undefined) return nodeRemoved;
       if (view.routedServices().length === 0) return { state: 'removed', cause: 'no service has a domain' };
-      const [probe, status] = [probes.get(nodeId), proxies.get(nodeId)];
-      if (probe === undefined || nowMs >= probe.atMs + freshMs || node.status.state !== 'READY') return covered;
+      const [probe, status] = [proxyProbes.lastOf(nodeId), proxies.get(nodeId)];
+      if (probe === undefined || nowMs >= probe.atMs + auditMsMax || node.status.state !== 'READY') return covered;
       if (probe.blockedPorts.length === 0) return { state: 'ok', cause: 'the proxy is reachable again' };
       if (status?.serving !== true || status.error !== '') return covered;
       // A firewall may admit only a load balancer, and then the proxy gets requests although no node can reach it.
       const stored = view.get('PROBLEM', `${kind}/${nodeId}`);
-      const lastMs = servedAtMs.get(nodeId) ?? -Infinity;
+      const lastMs = proxyProbes.servedAtMsOf(nodeId);
       // Visitors are known to be affected only if their requests stopped when the ports were closed.
       const isAdmitting = lastMs > probe.sinceMs + confirmMs;
-      const hadVisitors = reached.has(nodeId) && lastMs > probe.sinceMs - servedMs;
+      const hadVisitors = probe.wasReached && lastMs > probe.sinceMs - servedMs;
       const isHarmful = !isAdmitting && (hadVisitors || (stored !== undefined && stored.start.isRisk !== true));
       // A later request may have come over a connection that was already open, or through the firewall, so that case needs more time.
       const { quietMs, listDelayMs } =
         isHarmful && lastMs <= probe.sinceMs
           ? cutOff
-          : { quietMs: isHarmful ? freshMs : servedMs, listDelayMs: confirmMs };
+          : { quietMs: isHarmful ? auditMsMax : servedMs, listDelayMs: confirmMs };
       if (nowMs - lastMs < quietMs) return { state: 'ok', cause: 'the proxy gets requests' };
       const description = describeBlocked(view, node, probe, isHarmful);
-      return { state: 'failing', description, listDelayMs, expiresAtMs: probe.atMs + freshMs };
+      return { state: 'failing', description, listDelayMs, expiresAtMs: probe.atMs + auditMsMax };
     },
   };
 }
 
-function describeBlocked(view: View, node: Node, { blockedPorts, fromId }: Probe, isHarmful: boolean): Description {
+function describeBlocked(
+  view: View,
+  node: Node,
+  { blockedPorts, fromId }: ProxyProbe,
+  isHarmful: boolean,
+): Description {
   const from = view.get('NODE', fromId);
   const object = nameOf(node);
   const effect = isHarmful

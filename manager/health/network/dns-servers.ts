@@ -1,63 +1,55 @@
 /** Lists the upstream DNS servers that the agents find silent (`agent/dns/upstream-monitor.ts`). */
 import { listSome } from '../../../proto/base/text/list-some.ts';
-import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, nameOf, need, suggest, type Check, type Need } from '../check.ts';
+import { flapMs, nameOf, need, suggest, type Check, type Need } from '../check.ts';
 import { memberOf } from '../checks/nodes.ts';
-import { freshMs } from './audit-checks.ts';
+import type { Facts } from '../facts/index.ts';
+import { auditMsMax } from '../facts/node-reports.ts';
 
 const kind = 'dns-server-down';
 
+/** Names servers that are fallbacks for each other. */
+function subjectOf({ addresses }: { readonly addresses: readonly string[] }): string {
+  return addresses.toSorted().join();
+}
+
 interface Finding {
-  /** The addresses of servers that are fallbacks for each other. */
+  readonly nodeId: string;
   readonly subject: string;
   readonly serviceIds: readonly string[];
 }
 
-export interface DnsServerCheck extends Check {
-  /** The silent servers that a service has asked. */
-  readonly neededBy: (serviceId: string) => Need[];
+function findingsOf(view: View, { nodes }: Facts, nowMs: number): Finding[] {
+  return nodes.silentServers(nowMs).flatMap(([nodeId, servers]) =>
+    servers.map((one) => ({
+      nodeId,
+      subject: subjectOf(one),
+      serviceIds: one.services.flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
+    })),
+  );
 }
 
-export function dnsServerDown(): DnsServerCheck {
-  /** The latest report of each node that has silent servers. */
-  const nodes = new Map<string, { readonly findings: readonly Finding[]; readonly atMs: number }>();
-  let startedAtMs: number | undefined;
-  const record = (view: View, { nodeId, silentDnsServers }: NodeReport, atMs: number): string[] => {
-    const before = nodes.get(nodeId)?.findings ?? [];
-    const findings = silentDnsServers.map(({ addresses, services }) => ({
-      subject: addresses.toSorted().join(),
-      serviceIds: services.flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
-    }));
-    if (findings.length > 0) nodes.set(nodeId, { findings, atMs });
-    else nodes.delete(nodeId);
-    return [...before, ...findings].map(({ subject }) => subject);
-  };
+/** The silent servers that a service has asked. */
+export function silentServersOf(view: View, facts: Facts, serviceId: string, nowMs: number): Need[] {
+  const own = findingsOf(view, facts, nowMs).filter(({ serviceIds }) => serviceIds.includes(serviceId));
+  return own.map(({ subject }) => need('dns', subject));
+}
+
+export function dnsServerDown(facts: Facts): Check {
   return {
     kind,
     // A restarted agent needs a moment to find the servers silent again.
-    delayMs: (_, state) => (state === 'ok' ? freshMs : flapMs),
+    delayMs: (_, state) => (state === 'ok' ? auditMsMax : flapMs),
     listDelayMs: 0,
     subjects: () => [],
     affected: () => [],
-    observeFlows: record,
-    neededBy(serviceId) {
-      const own = [...nodes.values()].flatMap(({ findings }) =>
-        findings.filter((one) => one.serviceIds.includes(serviceId)),
-      );
-      return own.map(({ subject }) => need('dns', subject));
-    },
-    judge(view, subject, { nowMs, isOpen }) {
-      startedAtMs ??= nowMs;
-      for (const [id, { atMs }] of nodes) if (nowMs >= atMs + freshMs) nodes.delete(id);
-      const found = [...nodes].flatMap(([id, { findings }]) => {
-        const node = memberOf(view, id);
-        return findings.flatMap((one) => (node !== undefined && one.subject === subject ? { ...one, node } : []));
+    affectedByFlows: (_, { report }) => [...report.silentDnsServers.map(subjectOf), ...facts.verdicts.watched(kind)],
+    judge(view, subject, { nowMs }) {
+      const found = findingsOf(view, facts, nowMs).flatMap((one) => {
+        const node = memberOf(view, one.nodeId);
+        return node !== undefined && one.subject === subject ? { ...one, node } : [];
       });
-      if (found.length === 0)
-        return isOpen && nowMs < startedAtMs + freshMs
-          ? { ...covered, expiresAtMs: startedAtMs + freshMs }
-          : { state: 'ok', cause: 'no node finds it silent any more' };
+      if (found.length === 0) return { state: 'ok', cause: 'no node finds it silent any more', windowMs: auditMsMax };
       const object = subject.replaceAll(',', ', ');
       const names = listSome(found.map(({ node }) => nameOf(node)).toSorted(), 5);
       const serviceIds = [...new Set(found.flatMap((one) => one.serviceIds))];
@@ -74,7 +66,7 @@ export function dnsServerDown(): DnsServerCheck {
           serviceIds,
           isRisk: serviceIds.length === 0,
         },
-        expiresAtMs: nowMs + freshMs,
+        expiresAtMs: nowMs + auditMsMax,
       };
     },
   };

@@ -1,17 +1,16 @@
 /** Detects services whose connections or DNS lookups keep failing. */
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
-import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { dependenciesOf, namesService, type View } from '../../store/index.ts';
 import {
-  covered,
   flapMs,
   need,
   suggest,
   type Check,
+  type Context,
   type Description,
   type Need,
   type Remedy,
@@ -19,19 +18,11 @@ import {
 } from '../check.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { startRemedy } from '../remedies/start-advice.ts';
-import type { DnsServerCheck } from './dns-servers.ts';
-import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from './failure-streak.ts';
-import {
-  addressKeptMs,
-  ruleOf,
-  serviceIdOf,
-  type Client,
-  type Connection,
-  type Lookup,
-  type Traffic,
-} from './traffic.ts';
+import { silentServersOf } from './dns-servers.ts';
+import type { Facts } from '../facts/index.ts';
+import { lastingMs, recoveryMs, silenceMs, type FailureStreak } from '../facts/failure-streak.ts';
+import { addressKeptMs, ruleOf, serviceIdOf, type Client, type Connection, type Lookup } from '../facts/traffic.ts';
 
-type Context = Parameters<Check['judge']>[2];
 type Judge = (view: View, source: Service, subject: string, context: Context) => Verdict | undefined;
 
 /** How long failures must go on while their destination is starting or being deployed. */
@@ -43,9 +34,9 @@ const quietDelayMs = flapMs + 2 * silenceMs;
 /** A service with more failing destinations that never worked is taken for a scanner. */
 const deadDestinationsMax = 8;
 
-export function connectionsFailing(traffic: Traffic): Check {
+export function connectionsFailing(facts: Facts): Check {
   const judge: Judge = (view, source, subject, context) => {
-    const client = traffic.clientOf(subject);
+    const client = facts.traffic.clientOf(subject);
     const connection = client?.connections.get(subject);
     if (client === undefined || connection?.streak.isFailing(context) !== true) return undefined;
     if (wasReplaced(view, source, connection.failed?.source.name ?? '')) return undefined;
@@ -58,15 +49,12 @@ export function connectionsFailing(traffic: Traffic): Check {
     const description = describeConnection(view, source, target, connection);
     return failing(view, { source, target, streak: connection.streak }, description, context);
   };
-  return {
-    ...trafficCheck(traffic, 'connections', judge),
-    observeFlows: (view, report, nowMs) => traffic.addFlows(view, report, nowMs),
-  };
+  return trafficCheck(facts, 'connections', judge);
 }
 
-export function lookupsFailing(traffic: Traffic, ofDns: DnsServerCheck): Check {
+export function lookupsFailing(facts: Facts): Check {
   const judge: Judge = (view, source, subject, context) => {
-    const client = traffic.clientOf(subject);
+    const client = facts.traffic.clientOf(subject);
     const lookup = client?.lookups.get(subject);
     if (client === undefined || lookup?.streak.isFailing(context) !== true) return undefined;
     if (wasReplaced(view, source, lookup.container)) return undefined;
@@ -82,49 +70,35 @@ export function lookupsFailing(traffic: Traffic, ofDns: DnsServerCheck): Check {
       title: `service ${source.spec.name} cannot look up ${lookup.name}`,
       ...adviceOf(view, { source, target: peer, symptom, address: lookup.name }),
       serviceIds: [source.id],
-      needs: target === undefined && lookup.code === 'SERVFAIL' ? ofDns.neededBy(source.id) : tasksOf(peer),
+      needs:
+        target === undefined && lookup.code === 'SERVFAIL'
+          ? silentServersOf(view, facts, source.id, context.nowMs)
+          : tasksOf(peer),
     };
     return failing(view, { source, target: peer, streak: lookup.streak }, description, context);
   };
-  return {
-    ...trafficCheck(traffic, 'lookups', judge),
-    observeFlows: (view, report, nowMs) => traffic.addLookups(view, report, nowMs),
-  };
+  return trafficCheck(facts, 'lookups', judge);
 }
 
-function trafficCheck(traffic: Traffic, what: 'connections' | 'lookups', judge: Judge): Check {
-  let startedAtMs: number | undefined;
-  const failingOf = new Map<string, Set<string>>();
-  const verdictOf: Check['judge'] = (view, subject, context) => {
-    startedAtMs ??= context.nowMs;
-    const source = serviceOf(view, serviceIdOf(subject));
-    if (source === undefined) return serviceRemoved;
-    if (source.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
-    const verdict = judge(view, source, subject, context);
-    if (verdict !== undefined) return verdict;
-    // A new leader must watch for a while before it can end its predecessor's problem. That takes less time if it sees connections work.
-    const isWorking = traffic.clientOf(subject)?.connections.get(subject)?.hasWorked === true;
-    if (context.isOpen && context.nowMs < startedAtMs + (isWorking ? recoveryMs : silenceMs))
-      return { ...covered, expiresAtMs: context.nowMs + reportPeriodMs };
-    return { state: 'ok', cause: `its ${what} no longer fail` };
-  };
+function trafficCheck({ traffic, verdicts }: Facts, what: 'connections' | 'lookups', judge: Judge): Check {
+  const kind = `${what}-failing` as const;
   return {
-    kind: `${what}-failing`,
+    kind,
     delayMs: () => flapMs,
     listDelayMs: 0,
     hasHysteresis: true,
     subjects: () => [],
-    affected({ kind, action, object }) {
-      if (kind !== 'SERVICE') return [];
-      if (action === 'removed') traffic.forget(object.id);
-      return [...(failingOf.get(object.id) ?? [])];
-    },
+    affected: ({ kind: changed, object }) =>
+      changed === 'SERVICE' ? verdicts.watched(kind).filter((subject) => serviceIdOf(subject) === object.id) : [],
+    affectedByFlows: (_, changes) => changes[what],
     judge(view, subject, context) {
-      const verdict = verdictOf(view, subject, context);
-      const id = serviceIdOf(subject);
-      if (verdict.state === 'failing') failingOf.set(id, (failingOf.get(id) ?? new Set<string>()).add(subject));
-      else if (failingOf.get(id)?.delete(subject) === true && failingOf.get(id)?.size === 0) failingOf.delete(id);
-      return verdict;
+      const source = serviceOf(view, serviceIdOf(subject));
+      if (source === undefined) return serviceRemoved;
+      if (source.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
+      // Connections that work show a recovery sooner than silence does.
+      const isWorking = traffic.clientOf(subject)?.connections.get(subject)?.hasWorked === true;
+      const windowMs = isWorking ? recoveryMs : silenceMs;
+      return judge(view, source, subject, context) ?? { state: 'ok', cause: `its ${what} no longer fail`, windowMs };
     },
   };
 }

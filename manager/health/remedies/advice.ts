@@ -3,7 +3,7 @@ import type { Remedy } from '../../../proto/model/health/remedy.ts';
 import type { Step } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Node, Service, Task } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import type { HostLiveness } from '../host-probes.ts';
+import type { HostLiveness } from '../facts/host-probes.ts';
 
 /** What only the leader knows, because it tests it. */
 export interface Probes {

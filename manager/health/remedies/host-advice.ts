@@ -5,7 +5,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../../proto/model/routes/ingress-settings.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 import { nameOf, need, suggest, type Check, type Need, type Remedy } from '../check.ts';
-import { probePeriodMs, type HostProbes, type HostLiveness } from '../host-probes.ts';
+import { probePeriodMs, type HostProbes, type HostLiveness } from '../facts/host-probes.ts';
 import type { Probes } from './index.ts';
 import { nodeRecoveryStep } from './nodes.ts';
 import { stepRecheckMs, withStep } from './ways.ts';
@@ -48,18 +48,10 @@ function domainsText(view: View, node: Node): string | undefined {
 export function withHostState(check: Check, probes: HostProbes): Check {
   return {
     ...check,
-    observeStats(view, report, nowMs) {
-      const node = view.get('NODE', report.nodeId);
-      if (node !== undefined) probes.observeReport(node);
-      return check.observeStats?.(view, report, nowMs) ?? [];
-    },
     judge(view, nodeId, context) {
       const verdict = check.judge(view, nodeId, context);
       const node = view.get('NODE', nodeId);
-      if (verdict.state !== 'failing' || node === undefined) {
-        probes.forget(nodeId);
-        return verdict;
-      }
+      if (verdict.state !== 'failing' || node === undefined) return verdict;
       const liveness = probes.livenessOf(node);
       const isHostUp = liveness === 'agent' || liveness === 'host';
       const recovery = nodeRecoveryStep(node, liveness);

@@ -3,7 +3,7 @@ import { isExpectedBack, rebootMsMax } from '../../../proto/model/cluster/shutdo
 import { suggest } from '../../../proto/model/health/remedy.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { nameOf } from '../check.ts';
-import type { HostLiveness } from '../host-probes.ts';
+import type { HostLiveness } from '../facts/host-probes.ts';
 import type { Advice, Present, Remedies } from './advice.ts';
 
 /** The step that brings back a node that is down. It is undefined if the user has to act outside the cluster. */

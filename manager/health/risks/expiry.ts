@@ -2,7 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { commandLengthMax, commandOf, nameOf, suggest, timeText, type Check, type Remedy } from '../check.ts';
-import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
+import type { Facts } from '../facts/index.ts';
+import { nodeStatsCheck } from './node-stats.ts';
 import { dayMs, risk, riskDelays } from './risk.ts';
 
 /** How long before its expiry a credential is listed. It stays listed for as long afterwards, because its holder may still be using it. */
@@ -91,23 +92,20 @@ export const caExpiring: Check = {
 };
 
 /** Detects nodes that have let half of the time for renewing their certificate pass. */
-export function nodeCertificateExpiring(): Check {
-  return nodeStatsCheck<StatsReport['stats']>({
-    kind: 'node-certificate-expiring',
-    remember: ({ stats }) => stats,
-    judge(node, { certificateRenewAtMs: renewAtMs, certificateExpiresAtMs: expiresAtMs }, { nowMs }) {
-      if (renewAtMs === undefined || expiresAtMs === undefined)
-        return { state: 'removed', cause: 'the node does not report its certificate' };
-      if (nowMs < (renewAtMs + expiresAtMs) / 2) return { state: 'ok', cause: 'the certificate was renewed' };
-      const object = nameOf(node);
-      return risk({
-        object,
-        title: `the certificate of node ${object} ${expiryText(expiresAtMs, nowMs)}`,
-        cause: `it was due for renewal at ${timeText(renewAtMs)}; the agent's log says why the renewal fails`,
-        remedy: suggest('machine ssh', object, 'sudo', 'journalctl', '-u', 'tsagent', '-n', '50'),
-        nodeIds: [node.id],
-        grade: Number(expiresAtMs - nowMs < dayMs),
-      });
-    },
+export function nodeCertificateExpiring(facts: Facts): Check {
+  return nodeStatsCheck(facts, 'node-certificate-expiring', (node, { stats }, { nowMs }) => {
+    const { certificateRenewAtMs: renewAtMs, certificateExpiresAtMs: expiresAtMs } = stats;
+    if (renewAtMs === undefined || expiresAtMs === undefined)
+      return { state: 'removed', cause: 'the node does not report its certificate' };
+    if (nowMs < (renewAtMs + expiresAtMs) / 2) return { state: 'ok', cause: 'the certificate was renewed' };
+    const object = nameOf(node);
+    return risk({
+      object,
+      title: `the certificate of node ${object} ${expiryText(expiresAtMs, nowMs)}`,
+      cause: `it was due for renewal at ${timeText(renewAtMs)}; the agent's log says why the renewal fails`,
+      remedy: suggest('machine ssh', object, 'sudo', 'journalctl', '-u', 'tsagent', '-n', '50'),
+      nodeIds: [node.id],
+      grade: Number(expiresAtMs - nowMs < dayMs),
+    });
   });
 }

@@ -1,4 +1,5 @@
 import type { Check } from '../check.ts';
+import type { Facts } from '../facts/index.ts';
 import { withNodeRecovery } from '../remedies/host-advice.ts';
 import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
@@ -14,28 +15,28 @@ import { singleHost } from './single-host.ts';
 import { bindFilling, diskFilling, poolFilling } from './space.ts';
 
 /** The checks for protection that has lapsed and for harm that is coming, for one leader term. They follow the checks of their causes. */
-export function createRiskChecks(repositoryProbe: RepositoryProbe | undefined, probes: Probes): Check[] {
+export function createRiskChecks(facts: Facts, repositoryProbe: RepositoryProbe | undefined, probes: Probes): Check[] {
   return [
     backupPaused,
     withNodeRecovery(backupUnreachable(repositoryProbe), probes),
-    lostWrites(),
+    lostWrites(facts),
     separateVolume,
     dataLeftBehind,
-    diskFilling(),
-    poolFilling(),
-    bindFilling(),
-    memoryLow(),
-    memoryLimit(),
-    clockSkew(),
+    diskFilling(facts),
+    poolFilling(facts),
+    bindFilling(facts),
+    memoryLow(facts),
+    memoryLimit(facts),
+    clockSkew(facts),
     caExpiring,
-    nodeCertificateExpiring(),
+    nodeCertificateExpiring(facts),
     credentialExpiring,
     noBackup,
     backupUnprotected,
     backupOnSameHost,
     failoverUnready,
     membersShareHost,
-    singleHost(),
+    singleHost(facts),
     serviceStopped,
     nodeDrained,
   ];

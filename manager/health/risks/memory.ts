@@ -2,7 +2,9 @@ import type { ContainerStats } from '../../../proto/model/health/telemetry.ts';
 import { isFinal } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { nameOf, suggest, suggestOn, type Check } from '../check.ts';
-import { nodeStatsCheck, reportMsMax, type StatsReport } from './node-stats.ts';
+import type { Facts } from '../facts/index.ts';
+import { reportMsMax, type StatsReport } from '../facts/node-reports.ts';
+import { nodeStatsCheck } from './node-stats.ts';
 import { bytesText, minuteMs, risk, riskDelays } from './risk.ts';
 
 /** The share of the memory at which a risk starts, the one below which it ends, and the one at which it has become worse. */
@@ -11,21 +13,19 @@ const usedShare = { start: 0.9, end: 0.85, worse: 0.97 } as const;
 const sustainedMs = minuteMs;
 const mebibyte = 1024 ** 2;
 
-export function memoryLow(): Check {
-  return nodeStatsCheck<{ stats: StatsReport['stats']; largest: ContainerStats | undefined }>({
-    kind: 'memory-low',
-    remember: ({ stats, containers }) => ({
-      stats,
-      largest: containers
-        .filter(({ memoryBytes }) => memoryBytes > 0)
-        .toSorted((a, b) => b.memoryBytes - a.memoryBytes)[0],
-    }),
-    judge(node, { stats: { memoryBytes, memoryTotalBytes }, largest }, { isOpen }) {
+export function memoryLow(facts: Facts): Check {
+  return nodeStatsCheck(
+    facts,
+    'memory-low',
+    (node, { stats: { memoryBytes, memoryTotalBytes }, containers }, { isOpen }) => {
       const share = memoryTotalBytes === 0 ? 0 : memoryBytes / memoryTotalBytes;
       if (share < (isOpen ? usedShare.end : usedShare.start))
         return { state: 'ok', cause: 'the node has enough memory again' };
       const object = nameOf(node);
       const available = `${bytesText(memoryTotalBytes - memoryBytes)} of ${bytesText(memoryTotalBytes)} are available`;
+      const [largest] = containers
+        .filter((one) => one.memoryBytes > 0)
+        .toSorted((a, b) => b.memoryBytes - a.memoryBytes);
       const user = largest && `; the largest container is ${largest.name}, with ${bytesText(largest.memoryBytes)}`;
       const description = {
         object,
@@ -37,7 +37,7 @@ export function memoryLow(): Check {
       };
       return risk(description, { listDelayMs: isOpen ? 0 : sustainedMs });
     },
-  });
+  );
 }
 
 function shareOf({ memoryBytes, memoryLimitBytes }: ContainerStats): number {
@@ -45,37 +45,34 @@ function shareOf({ memoryBytes, memoryLimitBytes }: ContainerStats): number {
 }
 
 /** Detects services with a task that is near its memory limit. Its subjects are service IDs. */
-export function memoryLimit(): Check {
-  /** The containers near their limit in each node's last report, by task ID. */
-  const byNode = new Map<string, { readonly atMs: number; readonly near: ReadonlyMap<string, ContainerStats> }>();
+export function memoryLimit({ nodes, verdicts }: Facts): Check {
+  const kind = 'memory-limit';
+  const isNear = (container: ContainerStats): boolean => shareOf(container) >= usedShare.end;
   return {
-    kind: 'memory-limit',
+    kind,
     ...riskDelays,
     hasHysteresis: true,
     subjects: () => [],
-    affected({ kind, action, object }) {
-      if (kind === 'NODE' && action === 'removed') byNode.delete(object.id);
-      if (kind === 'TASK') return byNode.get(object.nodeId)?.near.has(object.id) ? [object.serviceId] : [];
-      return kind === 'SERVICE' && action === 'removed' ? [object.id] : [];
+    affected({ kind: changed, object }) {
+      const id = changed === 'TASK' ? object.serviceId : object.id;
+      return verdicts.isWatched(kind, id) ? [id] : [];
     },
-    observeStats(view, { nodeId, stats, containers }, nowMs) {
-      if (stats === undefined) return [];
-      const near = new Map(containers.filter((one) => shareOf(one) >= usedShare.end).map((one) => [one.taskId, one]));
-      const taskIds = [...near.keys(), ...(byNode.get(nodeId)?.near.keys() ?? [])];
-      byNode.set(nodeId, { atMs: nowMs, near });
-      return taskIds.flatMap((id) => view.get('TASK', id)?.serviceId ?? []);
-    },
+    affectedByStats: (view, { report: { containers } }) => [
+      ...containers.filter(isNear).flatMap(({ taskId }) => view.get('TASK', taskId)?.serviceId ?? []),
+      ...verdicts.watched(kind),
+    ],
     judge(view, serviceId, { nowMs, isOpen }) {
       const service = view.get('SERVICE', serviceId);
       if (service === undefined) return { state: 'removed', cause: 'the service was removed' };
       const tasks = view.tasksOfService(serviceId).filter(({ status, nodeId }) => nodeId && !isFinal(status.state));
-      const isKnown = (nodeId: string): boolean => nowMs < (byNode.get(nodeId)?.atMs ?? -Infinity) + reportMsMax;
+      const reportOf = (nodeId: string): StatsReport | undefined => nodes.freshStatsOf(nodeId, nowMs)?.value;
       const [worst] = tasks
-        .flatMap(({ id, nodeId }) => (isKnown(nodeId) ? (byNode.get(nodeId)?.near.get(id) ?? []) : []))
+        .flatMap(({ id, nodeId }) => reportOf(nodeId)?.containers.find(({ taskId }) => taskId === id) ?? [])
+        .filter(isNear)
         .toSorted((a, b) => shareOf(b) - shareOf(a));
       if (worst === undefined || (!isOpen && shareOf(worst) < usedShare.start)) {
         const isAwaited = (nodeId: string): boolean =>
-          !isKnown(nodeId) && view.get('NODE', nodeId)?.status.state !== 'DOWN';
+          reportOf(nodeId) === undefined && view.get('NODE', nodeId)?.status.state !== 'DOWN';
         return isOpen && tasks.some(({ nodeId }) => isAwaited(nodeId))
           ? { state: 'unknown', expiresAtMs: nowMs + sustainedMs }
           : { state: 'ok', cause: 'its tasks are well below their memory limit' };

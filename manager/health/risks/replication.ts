@@ -7,6 +7,7 @@ import type { View } from '../../store/index.ts';
 import { failoverShortfallsOf } from '../../volumes/settings/index.ts';
 import { flapMs, need, suggest, suggestOn, timeText, tsctl, type Check, type Remedy, type Verdict } from '../check.ts';
 import { copyNodesOf } from '../disks.ts';
+import type { Facts } from '../facts/index.ts';
 import { allGroups, changedGroups, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
 import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
 import { changesPlacement } from './single-host.ts';
@@ -33,20 +34,16 @@ function divergedSubjects(record: Replication | undefined): string[] {
 }
 
 /** Detects writes that a failover has left behind, until the user removes them. Its subjects are `VOLUME/DIVERGED_VOLUME`. */
-export function lostWrites(): Check {
-  /** The subjects that depend on what a node reports, by the node's hostname. */
-  const byHostname = new Map<string, Set<string>>();
+export function lostWrites({ verdicts }: Facts): Check {
   const judge = (view: View, subject: string): Verdict => {
     const [source = '', object = ''] = subject.split('/');
     const { hostname, snapshotAtMs } = divergencesOf(view.get('REPLICATION', source)).get(object) ?? {};
-    if (hostname === undefined) {
-      for (const subjects of byHostname.values()) subjects.delete(subject);
-      return { state: 'removed', cause: 'the volume was removed or is no longer replicated' };
-    }
-    byHostname.set(hostname, (byHostname.get(hostname) ?? new Set<string>()).add(subject));
+    if (hostname === undefined) return { state: 'removed', cause: 'the volume was removed or is no longer replicated' };
     const found = divergedVolumesOf(source, view).find(({ name }) => name === object);
     const node = found && view.get('NODE', found.nodeId);
-    if (found === undefined || !isMember(node)) return { state: 'ok', cause: 'no node keeps these writes any longer' };
+    // The subject stays watched, because the node may report the volume later.
+    if (found === undefined || !isMember(node))
+      return { state: 'ok', cause: 'no node keeps these writes any longer', expiresAtMs: Infinity };
     const writes = snapshotAtMs === undefined ? 'some writes' : `the writes after ${timeText(snapshotAtMs)}`;
     const entry = { object, serviceIds: usersOf(view, source).map(({ id }) => id), nodeIds: [node.id] };
     const needs = [need('node', node.id)];
@@ -74,11 +71,9 @@ export function lostWrites(): Check {
     ...riskDelays,
     listDelayMs: 0,
     subjects: (view) => view.list('REPLICATION').flatMap(divergedSubjects),
-    affected(event, view) {
+    affected(event) {
       if (event.kind === 'REPLICATION') return [event.object, event.previous].flatMap(divergedSubjects);
-      if (event.kind !== 'NODE' && event.kind !== 'NODE_STORAGE') return [];
-      const node = event.kind === 'NODE' ? event.object : view.get('NODE', event.object.id);
-      return [...(byHostname.get(node?.description.hostname ?? '') ?? [])];
+      return event.kind === 'NODE' || event.kind === 'NODE_STORAGE' ? verdicts.watched('lost-writes') : [];
     },
     judge,
   };

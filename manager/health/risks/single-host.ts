@@ -4,6 +4,7 @@ import { fitsElsewhere } from '../../scheduler/index.ts';
 import { clusterVersion, type ChangeEvent, type View } from '../../store/index.ts';
 import { reasonsToStay } from '../../volumes/index.ts';
 import { nameOf, remedyForSome, suggest, tsctl, type Check } from '../check.ts';
+import type { Facts } from '../facts/index.ts';
 import { allGroups, changedGroups, groupOf, judgeGroup, scopeOf } from './groups.ts';
 import { minuteMs, namesText, risk, riskDelays } from './risk.ts';
 
@@ -41,29 +42,27 @@ export function changesPlacement(event: ChangeEvent): boolean {
 }
 
 /** Detects services whose replicas all run on one node although another node could take some, as after that node has joined or returned. */
-export function singleHost(): Check {
-  /** The groups that have a service on one node, whether or not it can be spread. Only they depend on the state of other nodes. */
-  const concentrated = new Set<string>();
+export function singleHost({ verdicts }: Facts): Check {
+  /** The groups that have a service on one node, whose verdicts expire. Only they depend on the state of other nodes. */
+  const concentrated = (): string[] => verdicts.watched('single-host');
   return {
     kind: 'single-host',
     ...riskDelays,
     subjects: allGroups,
     affected(event, view) {
-      if (event.kind === 'CLUSTER') return [...concentrated];
+      if (event.kind === 'CLUSTER') return concentrated();
       if (event.kind === 'TASK') return groupOf(view.get('SERVICE', event.object.serviceId));
       if (event.kind !== 'NODE' || !changesPlacement(event)) return changedGroups(event);
       const own = view.tasksOfNode(event.object.id).flatMap(({ serviceId }) => groupOf(view.get('SERVICE', serviceId)));
-      return [...concentrated, ...own];
+      return [...concentrated(), ...own];
     },
     judge(view, subject, { nowMs }) {
-      concentrated.delete(subject);
       return judgeGroup(view, subject, (group) => {
         const together = group.services.flatMap((service) => {
           const node = onlyNodeOf(view, service);
           return node === undefined ? [] : { service, node };
         });
         const timing = together.length === 0 ? {} : { expiresAtMs: nowMs + recheckMs };
-        if (together.length > 0) concentrated.add(subject);
         const found = together.filter(({ service }) => canSpread(view, service));
         if (found.length === 0) return { state: 'ok', cause: 'no replicas wait to be spread', ...timing };
         const services = found.map(({ service }) => service);

@@ -5,7 +5,7 @@ import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { judge, progressProblem } from '../../../proto/model/services/convergence.ts';
 import { doubtMsMax } from '../../../proto/model/services/release-watch.ts';
-import { isActive, isFailingCheck } from '../../../proto/model/services/task-status.ts';
+import { isActive } from '../../../proto/model/services/task-status.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { assess, awaitedJob, isOpen } from '../../deployments/index.ts';
@@ -13,6 +13,8 @@ import { isWatchingRequests } from '../../orchestrator/index.ts';
 import { describeJobWait, isJobTask, type View } from '../../store/index.ts';
 import { need, suggest, unknown, type Check, type Description, type Verdict } from '../check.ts';
 import { allServices, serviceRemoved } from '../checks/services.ts';
+import type { Facts } from '../facts/index.ts';
+import { isFirstAttempt, stageOf } from '../facts/progress.ts';
 import { minuteMs, risk, riskDelays } from './risk.ts';
 
 /** The faults of a started task that its status shows, and its log does not. */
@@ -28,16 +30,7 @@ const checkIntervalMs = 30_000;
 
 const notWaiting: Verdict = { state: 'ok', cause: 'nothing waits for the service any more' };
 
-interface Stage {
-  /** The states of the service's tasks. Any change of this text is progress. */
-  readonly states: string;
-  readonly sinceMs: number;
-  /** Whether this leader has seen the progress that began the stage. */
-  readonly isWitnessed: boolean;
-}
-
-export function deployStuck(): Check {
-  const stages = new Map<string, Stage>();
+export function deployStuck({ progress, startedAtMs }: Facts): Check {
   return {
     ...riskDelays,
     kind: 'deploy-stuck',
@@ -50,22 +43,23 @@ export function deployStuck(): Check {
     judge(view, id, { nowMs }) {
       const service = view.get('SERVICE', id);
       const deployment = service && deploymentOf(view, service);
-      if (service === undefined || (deployment === undefined && !isUpdating(service))) {
-        stages.delete(id);
-        return service === undefined ? serviceRemoved : notWaiting;
-      }
-      if (isWatchingRequests(service)) {
-        // The end of the watch counts as progress, because these states match no others.
-        stages.set(id, { states: '', sinceMs: nowMs, isWitnessed: true });
-        return { state: 'ok', cause: 'the update watches the requests' };
-      }
+      if (service === undefined) return serviceRemoved;
+      if (deployment === undefined && !isUpdating(service)) return notWaiting;
+      if (isWatchingRequests(service)) return { state: 'ok', cause: 'the update watches the requests' };
       const tasks = view.tasksOfService(id);
-      const startMs = Math.max(deployment?.stepStartedAtMs ?? 0, service.update.startedAtMs);
-      const stage = stageOf(stages.get(id), tasks, startMs, nowMs);
-      stages.set(id, stage);
-      const dueMs = stage.sinceMs + stalledMs + expectedMs(view, service, tasks);
+      const storedMs = tasks.filter(isFirstAttempt).flatMap(({ createdAtMs, status }) => [createdAtMs, status.atMs]);
+      // A status also changes without progress, so its time counts only for what this leader has not seen itself.
+      const progressMs = progress.atMsOf(id) ?? Math.min(Math.max(0, ...storedMs), startedAtMs);
+      const sinceMs = Math.min(
+        nowMs,
+        Math.max(deployment?.stepStartedAtMs ?? 0, service.update.startedAtMs, progressMs),
+      );
+      const dueMs = sinceMs + stalledMs + expectedMs(view, service, tasks);
       if (nowMs < dueMs)
-        return { ...(stage.isWitnessed ? { state: 'ok', cause: 'it makes progress' } : unknown), expiresAtMs: dueMs };
+        return {
+          ...(sinceMs > startedAtMs ? { state: 'ok', cause: 'it makes progress' } : unknown),
+          expiresAtMs: dueMs,
+        };
       const cause = (deployment && waitOf(view, deployment, service)) ?? updateWaitOf(service, tasks);
       if (cause === undefined) return notWaiting;
       const { name } = service.spec;
@@ -76,7 +70,7 @@ export function deployStuck(): Check {
         ...adviceOf(view, service, tasks),
         needs: [need('tasks', id), need('runs', id)],
         serviceIds: [id],
-        sinceMs: stage.sinceMs,
+        sinceMs,
       });
     },
   };
@@ -92,20 +86,6 @@ function isUpdating({ update, removing, stopped }: Service): boolean {
   return !removing && stopped !== true && (update.state === 'UPDATING' || update.state === 'ROLLING_BACK');
 }
 
-/** The state of a task, in which a health check that fails does not count as a step forward. */
-function stateOf(task: Task): Task['status']['state'] {
-  return isFailingCheck(task) ? 'STARTING' : task.status.state;
-}
-
-function stageOf(known: Stage | undefined, tasks: readonly Task[], startMs: number, nowMs: number): Stage {
-  // Another attempt after a failure is no progress.
-  const first = tasks.filter((task) => isActive(task) && task.crashes === undefined);
-  const states = [startMs, ...first.map((task) => `${task.id} ${stateOf(task)}`).toSorted()].join();
-  if (known !== undefined) return known.states === states ? known : { states, sinceMs: nowMs, isWitnessed: true };
-  const storedMs = Math.max(startMs, ...first.flatMap(({ createdAtMs, status }) => [createdAtMs, status.atMs]));
-  return { states, sinceMs: Math.min(storedMs, nowMs), isWitnessed: false };
-}
-
 /** How long the service's tasks may stay as they are in an ordinary deploy. */
 function expectedMs(view: View, service: Service, tasks: readonly Task[]): number {
   const { update, rollback = update } = service.spec;
@@ -117,7 +97,7 @@ function expectedMs(view: View, service: Service, tasks: readonly Task[]): numbe
   const ofTask = (task: Task): number => {
     const { healthCheck, stopGraceMs = 0 } = task.spec.container;
     const { error } = task.status;
-    const state = stateOf(task);
+    const state = stageOf(task);
     if (!isActive(task)) return state === 'RUNNING' || state === 'STARTING' ? stopGraceMs : 0;
     if (state === 'PREPARING') return error === '' ? pullMs : 0;
     if (state === 'RUNNING') return isJobTask(view, service, task) ? Math.max(jobMsMin, 2 * Math.max(...runsMs)) : 0;
@@ -154,7 +134,7 @@ function updateWaitOf(service: Service, tasks: readonly Task[]): string | undefi
 function adviceOf(view: View, service: Service, tasks: readonly Task[]): Pick<Description, 'remedy' | 'logSource'> {
   const { name } = service.spec;
   const isAwaited = (task: Task): boolean =>
-    stateOf(task) === 'STARTING' || (stateOf(task) === 'RUNNING' && isJobTask(view, service, task));
+    stageOf(task) === 'STARTING' || (stageOf(task) === 'RUNNING' && isJobTask(view, service, task));
   const started = tasks.find((task) => isActive(task) && task.status.containerId !== '' && isAwaited(task));
   return started === undefined || unlogged.has(taskFaultOf(started.status)?.kind)
     ? { remedy: suggest('service ps', '--no-trunc', name) }

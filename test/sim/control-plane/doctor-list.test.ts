@@ -5,11 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { findingsToList, HostFindings } from '../../../agent/telemetry/host-findings.ts';
 import { asListed, kindsOfCheck } from '../../../cli/machine/checks/listed.ts';
-import { ProxyReports } from '../../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
-import { HostProbes } from '../../../manager/health/host-probes.ts';
+import { emptyFacts } from '../../../manager/health/testing/facts.ts';
 import { setNode, startWithNodes } from '../../../manager/notifications/testing/nodes.ts';
-import { RequestHistory } from '../../../manager/routes/index.ts';
 import { VirtualClock } from '../../../proto/base/index.ts';
 import {
   checkFeatures,
@@ -71,12 +69,7 @@ test('every check of doctor has a counterpart in the list', () => {
     new Set([...checkNames, ...named]),
     new Set([...Object.keys(faults), ...Object.keys(kindsOfCheck), ...ofConnection]),
   );
-  const reports = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(new VirtualClock(), undefined) };
-  const kinds = createChecks({
-    ...reports,
-    requests: new RequestHistory(new VirtualClock()),
-    repositoryProbe: undefined,
-  }).map(({ kind }) => kind);
+  const kinds = createChecks(emptyFacts()).map(({ kind }) => kind);
   for (const kind of Object.values(kindsOfCheck).flat())
     assert.ok(
       kinds.some((one) => one === kind),

@@ -14,13 +14,10 @@ import { serviceGraph } from '../../../cli/dashboard/view/service-graph.ts';
 import type { Control } from '../../../cli/client/control.ts';
 import type { Context } from '../../../cli/context.ts';
 import type { Check, Description } from '../../../manager/health/check.ts';
-import { ProxyReports } from '../../../manager/health/checks/proxies.ts';
 import { createChecks } from '../../../manager/health/checks/index.ts';
 import { bindDisk, nodeDisk, poolDisk, type Disk } from '../../../manager/health/disks.ts';
-import { HostProbes } from '../../../manager/health/host-probes.ts';
+import { emptyFacts } from '../../../manager/health/testing/facts.ts';
 import { ProblemList, type Listed } from '../../../manager/health/problem-list.ts';
-import { VirtualClock } from '../../../proto/base/index.ts';
-import { RequestHistory } from '../../../manager/routes/index.ts';
 import { suggest } from '../../../proto/model/health/remedy.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
@@ -117,8 +114,7 @@ function listOf(stackName: string): Listed {
 }
 
 function realChecks(): Check[] {
-  const reports = { proxyReports: new ProxyReports(), hostProbes: new HostProbes(cluster.clock, undefined) };
-  return createChecks({ ...reports, requests: new RequestHistory(new VirtualClock()), repositoryProbe: undefined });
+  return createChecks(emptyFacts());
 }
 
 function plant(name: string, scope: Partial<Description>): void {

@@ -1,8 +1,8 @@
-import { reportPeriodMs, type NodeReport } from '../../proto/model/health/telemetry.ts';
-import { errorShare } from '../../proto/model/health/verdict.ts';
-import { detailMs, type Bucket } from '../routes/index.ts';
-import type { View } from '../store/index.ts';
-import { countSince, type Incident } from './request-incident.ts';
+import { reportPeriodMs, type NodeReport } from '../../../proto/model/health/telemetry.ts';
+import { errorShare } from '../../../proto/model/health/verdict.ts';
+import { detailMs, type Bucket } from '../../routes/index.ts';
+import type { View } from '../../store/index.ts';
+import { countSince, type Incident } from '../request-incident.ts';
 
 /** Requests fail for up to this long before a node or a link is found to be down. */
 const detectionMs = 30_000;
@@ -16,6 +16,11 @@ export class Repairs {
   readonly #downSince = new Map<string, number>();
   #repairs: { readonly fromMs: number; readonly atMs: number }[] = [];
   #nodesReadAtMs = -Infinity;
+  readonly #startedAtMs: number;
+
+  constructor(startedAtMs: number) {
+    this.#startedAtMs = startedAtMs;
+  }
 
   observeNodes(view: View, nowMs: number): void {
     if (Math.abs(nowMs - this.#nodesReadAtMs) < 1000) return;
@@ -35,6 +40,11 @@ export class Repairs {
   /** When the last outage during which an incident began was repaired. */
   repairedAtMs({ startMs }: Incident): number | undefined {
     return this.#repairs.findLast(({ fromMs, atMs }) => fromMs <= startMs && startMs <= atMs)?.atMs;
+  }
+
+  /** The same for an incident that nobody has confirmed yet. It may be from an outage that ended before this leader began to observe. */
+  possiblyRepairedAtMs(incident: Incident): number | undefined {
+    return this.repairedAtMs(incident) ?? (incident.startMs < this.#startedAtMs ? this.#startedAtMs : undefined);
   }
 
   #observe(key: string, isDown: boolean, nowMs: number): void {

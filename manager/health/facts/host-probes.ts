@@ -1,5 +1,5 @@
-import type { Clock } from '../../proto/base/index.ts';
-import type { Node } from '../../proto/model/index.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import type { Node } from '../../../proto/model/index.ts';
 
 /** How often the host of a node that is down is probed. */
 export const probePeriodMs = 5000;
