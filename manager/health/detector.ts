@@ -245,7 +245,13 @@ export class Detector {
   #judge(view: View, check: Check, subject: string, nowMs: number): ReturnType<Alerts['record']> {
     const id = `${check.kind}/${subject}`;
     const context = this.#alerts.contextOf(view, id, check, nowMs);
-    return this.#alerts.record(view, { id, check, verdict: this.#verdictOf(check, view, id, context) }, context);
+    const judged = this.#alerts.record(
+      view,
+      { id, check, verdict: this.#verdictOf(check, view, id, context) },
+      context,
+    );
+    if (check.kind === 'requests-failing') this.#facts.excuseOutage(subject, nowMs);
+    return judged;
   }
 
   /** Runs a check. An error in it makes only that subject unknown, so that the other checks still run. */

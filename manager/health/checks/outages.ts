@@ -17,6 +17,8 @@ export const relapseMs = 120_000;
 const aftermathMs = 75_000;
 /** The period of those latest reports. */
 export const latestMs = 2 * reportPeriodMs;
+/** What follows an outage within this time continues it. */
+const pauseMs = latestMs + reportPeriodMs;
 
 const isDown: VerdictTest = (verdict) =>
   verdict.state === 'failing' &&
@@ -51,10 +53,10 @@ export function failuresAfterOutage(
   nowMs: number,
 ): RequestCounts | undefined {
   const at = periods.findLastIndex(({ verdict }) => isCovered(verdict));
-  const [outage, ...later] = at < 0 ? [] : periods.slice(at);
+  const later = periods.slice(at + 1);
   const endMs = later[0]?.fromMs ?? nowMs;
   // A shorter outage, such as a restart, is not listed itself, and so needs no continuation.
-  if (outage === undefined || endMs - outage.fromMs < flapMs) return undefined;
+  if (at < 0 || endMs - outageStartMsOf(periods.slice(0, at + 1)) < flapMs) return undefined;
   // Only the service's past can tell whether its unanswered requests are a fault.
   const reports = sources.requests.reports(serviceId, Math.max(endMs, nowMs - latestMs + 1));
   const counts = withoutUnanswered(addCounts(...reports.map((report) => report.counts)));
@@ -62,5 +64,15 @@ export function failuresAfterOutage(
   if (failed >= 0)
     return failed === later.length - 1 && nowMs - endMs <= aftermathMs && counts.errors > 0 ? counts : undefined;
   const isPartial = counts.errors < counts.requests && areFailing(counts);
-  return isPartial && nowMs - endMs <= latestMs + reportPeriodMs ? counts : undefined;
+  return isPartial && nowMs - endMs <= pauseMs ? counts : undefined;
+}
+
+/** When the outage of the last period began. The tasks of a crash loop interrupt it for a moment after each start. */
+function outageStartMsOf(periods: readonly Period[]): number {
+  let startMs = Infinity;
+  for (const { fromMs, verdict } of periods.toReversed()) {
+    if (isCovered(verdict)) startMs = fromMs;
+    else if (startMs - fromMs > pauseMs) break;
+  }
+  return startMs;
 }

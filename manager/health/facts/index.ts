@@ -4,7 +4,7 @@ import type { RaftNode } from '../../raft/index.ts';
 import type { RequestHistory } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import type { LeaderHistory } from '../../dispatcher/index.ts';
-import { isCovered, type PastVerdicts } from '../alert-history.ts';
+import { isCovered, lastMsOf, type PastVerdicts } from '../alert-history.ts';
 import type { FlowChanges, StatsChanges } from '../check.ts';
 import { Clocks } from './clocks.ts';
 import { Denials } from './denials.ts';
@@ -79,7 +79,7 @@ export class Facts {
   }
 
   addStats(view: View, report: NodeReport, nowMs: number): StatsChanges {
-    const { nodeId, stats, requests } = report;
+    const { nodeId, stats } = report;
     const node = view.get('NODE', nodeId);
     const wasSilent = nowMs >= (this.nodes.heardAtMsOf(nodeId) ?? -Infinity) + reportMsMax;
     if (node !== undefined) {
@@ -89,17 +89,18 @@ export class Facts {
       if (stats !== undefined) this.disks.add({ ...report, stats });
     }
     this.repairs.observeNodes(view, nowMs);
-    // The requests of an outage must not become a service's usual past.
-    for (const { serviceId } of requests) {
-      const last = this.verdicts.periodsOf('requests-failing', serviceId).at(-1);
-      if (last !== undefined && isCovered(last.verdict)) this.sources.requests.excuse(serviceId);
-    }
     return {
       report,
       wasSilent,
       hasClockMoved: node !== undefined && this.clocks.add(report, nowMs),
       frozenTaskIds: this.traffic.frozen.addStats(report, nowMs),
     };
+  }
+
+  /** Keeps the requests of an outage that is going on, or has just ended, from becoming the service's usual past. */
+  excuseOutage(serviceId: string, nowMs: number): void {
+    const periods = this.verdicts.periodsOf('requests-failing', serviceId);
+    if (lastMsOf(periods, isCovered, nowMs) === nowMs) this.sources.requests.excuse(serviceId);
   }
 
   addEvent(event: ChangeEvent, nowMs: number): void {
