@@ -129,10 +129,11 @@ function* relativesOf(problems: Problems, finding: FailingFinding): Generator<Pr
   if (own !== undefined && (root.id !== finding.id || isContinuedBy(own))) yield own;
   const stages = serviceId === undefined ? [problems.get(root.id) ?? []].flat().values() : problems.values();
   yield* stages.filter(isContinuedBy);
-  // The cause was found only after its effect had been announced.
+  // The cause was found only after its effect had been announced, perhaps as another kind.
   for (const effect of effects) {
     const stored = problems.get(effect.id);
-    if (stored?.hasEnded === false && isNamedBy(stored, effect)) yield stored;
+    const primary = stored && primaryOf(problems, stored);
+    if (primary !== undefined && isNamedBy(primary, effect)) yield primary;
   }
 }
 
