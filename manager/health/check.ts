@@ -50,8 +50,11 @@ export interface Description extends Text {
   readonly volumes?: readonly string[];
   /** Set if the entry is about a disk of a node. The entry concerns only the stacks whose tasks write to that disk. */
   readonly disk?: Disk & { readonly isFull: boolean };
-  /** The IDs of the services whose failed writes would explain the entry. The entry is shown under a full disk that one of them writes to. */
-  readonly writerIds?: readonly string[];
+  /**
+   * Set if the application itself fails: the IDs of the services that it depends on, directly or not, nearest first. The entry is shown under
+   * a recent problem of one of them, and under a full disk that it or one of them writes to.
+   */
+  readonly dependencyIds?: readonly string[];
   /** The kind of fault that the proxies report for a service's routes. */
   readonly routeFault?: RouteFaultKind | undefined;
   /** The services whose views show an entry that blames none of them, such as those whose data a backup has failed to save. */

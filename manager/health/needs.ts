@@ -26,7 +26,7 @@ interface CauseRule {
 }
 
 const minuteMs = 60_000;
-const soonMs = 10 * minuteMs;
+export const soonMs = 10 * minuteMs;
 
 const causeRules: Partial<Record<ProblemKind, CauseRule>> = {
   'node-down': { breaks: 'node' },
@@ -72,6 +72,12 @@ function parse(id: string): { readonly type: ObjectType | undefined; readonly su
 export function affectedServiceOf(id: string): string | undefined {
   const { type, subject } = parse(id);
   return type !== undefined && partsOfService.includes(type) ? subject[0] : undefined;
+}
+
+/** The ID of the service that an entry says is broken, whether in a part or by its release. */
+export function brokenServiceOf(id: string): string | undefined {
+  const { type, subject } = parse(id);
+  return type === 'update' || type === 'version' ? subject[0] : affectedServiceOf(id);
 }
 
 /** The object that the entry with this ID says is broken, if the entry can be a cause. */

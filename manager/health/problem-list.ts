@@ -16,8 +16,8 @@ import {
 import { volumesOn, writesTo } from './disks.ts';
 import type { FailingFinding, Tree } from './finding.ts';
 import { isAcknowledged } from './incidents.ts';
-import { logScopeOf } from './log-scope.ts';
-import { brokenBy, affectedServiceOf, type Need } from './needs.ts';
+import { dependencyLogsOf, logScopeOf } from './log-scope.ts';
+import { brokenBy, brokenServiceOf, affectedServiceOf, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -83,9 +83,12 @@ export class ProblemList {
     return this.has(id, nowMs) ? Infinity : (this.#entries.get(id)?.listedAtMs ?? Infinity);
   }
 
-  /** When the first entry about an object that a verdict needs is going to be listed, or else `Infinity`. */
-  causeDueAtMs({ description: { needs = [] } }: FailingFinding['verdict'], nowMs: number): number {
-    const causes = [...this.#entries.keys()].filter((id) => needs.some((object) => object === brokenBy(id)));
+  /** When the first entry about something that a verdict needs or depends on is going to be listed, or else `Infinity`. */
+  causeDueAtMs({ description }: FailingFinding['verdict'], nowMs: number): number {
+    const { needs = [], dependencyIds = [] } = description;
+    const causes = [...this.#entries.keys()].filter(
+      (id) => needs.some((object) => object === brokenBy(id)) || dependencyIds.includes(brokenServiceOf(id) ?? ''),
+    );
     return Math.min(...causes.map((id) => this.dueAtMs(id, nowMs)));
   }
 
@@ -359,6 +362,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const severity = severityOf(description);
   const { logSource, isHostUp, failedChecks } = description;
   const logScope = logScopeOf(view, description, sinceMs);
+  const logs = dependencyLogsOf(view, description, sinceMs);
   const text = asText({ ...description, cause });
   const affected = stack === '' ? affectedBy(view, description) : undefined;
   return {
@@ -371,6 +375,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     sinceMs,
     ...(logSource !== undefined && { logSource }),
     ...(logScope !== undefined && { logScope }),
+    ...(logs.length > 0 && { dependencyLogs: { services: logs } }),
     ...(isHostUp === true && { isHostUp }),
     ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
     ...(affected !== undefined && { affected }),

@@ -3,7 +3,7 @@ import type { View } from '../store/index.ts';
 import type { Description } from './check.ts';
 import { writesTo } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
-import { brokenBy, isInTime, isRefusing } from './needs.ts';
+import { brokenBy, brokenServiceOf, isInTime, isRefusing, soonMs } from './needs.ts';
 
 export interface Failure {
   readonly id: string;
@@ -20,6 +20,7 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
   // A problem must not be hidden under a risk.
   const causes = failures.filter(({ isListed, description }) => isListed && description.isRisk !== true);
   const byObject = Map.groupBy(causes, ({ id }) => brokenBy(id));
+  const byService = Map.groupBy(causes, ({ id }) => brokenServiceOf(id));
   const fullDisks = causes.filter(({ description }) => description.disk?.isFull === true);
   const refusals = causes.filter(({ kind }) => kind === 'state-outdated');
   const parents = new Map<string, string>();
@@ -28,11 +29,12 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
     return parent === undefined ? id : rootOf(parent);
   };
   for (const effect of failures) {
-    const { needs = [] } = effect.description;
+    const { needs = [], dependencyIds = [] } = effect.description;
     const parent = [
       ...refusals.filter(({ description: { nodeIds = [] } }) => needs.some((object) => isRefusing(object, nodeIds))),
       ...needs.flatMap((object) => byObject.get(object) ?? []),
       ...fullDisks.filter((disk) => isWrittenBy(view, disk.description, effect.description)),
+      ...dependencyIds.flatMap((id) => byService.get(id) ?? []).filter((cause) => mayExplain(cause, effect)),
     ].find(
       // Two entries that need each other must not form a cycle.
       ({ id, kind, sinceMs, description: { isCritical = false } }) =>
@@ -43,13 +45,22 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
   return new Map(parents.keys().map((id) => [id, rootOf(id)]));
 }
 
+/**
+ * Whether the problem of a dependency can explain an entry, although no connection is known to fail. It cannot if the client has worked
+ * beside it for long, or if the two services depend on each other.
+ */
+function mayExplain(cause: Failure, effect: Failure): boolean {
+  const isMutual = cause.description.dependencyIds?.includes(brokenServiceOf(effect.id) ?? '') === true;
+  return !isMutual && cause.sinceMs >= effect.sinceMs - soonMs;
+}
+
 /** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
 function isWrittenBy(
   view: View,
   { disk, nodeIds = [] }: Description,
-  { writerIds = [], logSource }: Description,
+  { serviceIds = [], dependencyIds, logSource }: Description,
 ): boolean {
-  return writerIds
+  return (dependencyIds === undefined ? [] : [...serviceIds, ...dependencyIds])
     .flatMap((id) => view.tasksOfService(id))
     .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
     .some((task) => disk !== undefined && writesTo(view, task, disk));

@@ -101,6 +101,7 @@ import type * as DeleteVolumeStepRequest_ from './tallship/v1/DeleteVolumeStepRe
 import type * as DeleteVolumeStepResponse_ from './tallship/v1/DeleteVolumeStepResponse.ts';
 import type * as DeletedCheckpoints_ from './tallship/v1/DeletedCheckpoints.ts';
 import type * as Departure_ from './tallship/v1/Departure.ts';
+import type * as DependencyLogs_ from './tallship/v1/DependencyLogs.ts';
 import type * as DeployInputs_ from './tallship/v1/DeployInputs.ts';
 import type * as DeployedEnvFile_ from './tallship/v1/DeployedEnvFile.ts';
 import type * as DeployedService_ from './tallship/v1/DeployedService.ts';
@@ -424,6 +425,7 @@ import type * as Secret_ from './tallship/v1/Secret.ts';
 import type * as SeenHistory_ from './tallship/v1/SeenHistory.ts';
 import type * as Service_ from './tallship/v1/Service.ts';
 import type * as ServiceDependency_ from './tallship/v1/ServiceDependency.ts';
+import type * as ServiceLog_ from './tallship/v1/ServiceLog.ts';
 import type * as ServiceNames_ from './tallship/v1/ServiceNames.ts';
 import type * as ServiceOptions_ from './tallship/v1/ServiceOptions.ts';
 import type * as ServiceSpec_ from './tallship/v1/ServiceSpec.ts';
@@ -630,6 +632,7 @@ export interface MessageTypes {
   DeleteVolumeStepResponse: { input: DeleteVolumeStepResponse_.DeleteVolumeStepResponseInput; output: DeleteVolumeStepResponse_.DeleteVolumeStepResponse };
   DeletedCheckpoints: { input: DeletedCheckpoints_.DeletedCheckpointsInput; output: DeletedCheckpoints_.DeletedCheckpoints };
   Departure: { input: Departure_.DepartureInput; output: Departure_.Departure };
+  DependencyLogs: { input: DependencyLogs_.DependencyLogsInput; output: DependencyLogs_.DependencyLogs };
   DeployInputs: { input: DeployInputs_.DeployInputsInput; output: DeployInputs_.DeployInputs };
   DeployedEnvFile: { input: DeployedEnvFile_.DeployedEnvFileInput; output: DeployedEnvFile_.DeployedEnvFile };
   DeployedService: { input: DeployedService_.DeployedServiceInput; output: DeployedService_.DeployedService };
@@ -953,6 +956,7 @@ export interface MessageTypes {
   SeenHistory: { input: SeenHistory_.SeenHistoryInput; output: SeenHistory_.SeenHistory };
   Service: { input: Service_.ServiceInput; output: Service_.Service };
   ServiceDependency: { input: ServiceDependency_.ServiceDependencyInput; output: ServiceDependency_.ServiceDependency };
+  ServiceLog: { input: ServiceLog_.ServiceLogInput; output: ServiceLog_.ServiceLog };
   ServiceNames: { input: ServiceNames_.ServiceNamesInput; output: ServiceNames_.ServiceNames };
   ServiceOptions: { input: ServiceOptions_.ServiceOptionsInput; output: ServiceOptions_.ServiceOptions };
   ServiceSpec: { input: ServiceSpec_.ServiceSpecInput; output: ServiceSpec_.ServiceSpec };

@@ -14,8 +14,8 @@ interface Style {
   readonly all: boolean;
   /** Whether risks count as problems, so that none of them is left out. */
   readonly strict?: boolean;
-  /** The log line that explains an entry, by the entry's ID. */
-  readonly evidence?: ReadonlyMap<string, string> | undefined;
+  /** The log lines that explain an entry, by the entry's ID. */
+  readonly evidence?: ReadonlyMap<string, readonly string[]> | undefined;
   /** Whether an entry suggests the command that is drawing it. That suggestion is left out. */
   readonly suggestsItself?: (entry: OpenProblem) => boolean;
 }
@@ -78,8 +78,7 @@ function drawEntry(entry: OpenProblem, style: Style, root?: OpenProblem): string
   const indented = (text: string): string[] => indent(text, width);
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
   const next = command === root?.command || suggestsItself?.(entry) === true ? [] : [`  ${commandLine(command, wait)}`];
-  const line = evidence?.get(entry.id);
-  const log = line === undefined ? [] : indented(`log: ${line}`);
+  const log = (evidence?.get(entry.id) ?? []).flatMap((line) => indented(`log: ${line}`));
   return [
     ...drawTitle(entry, ` (${ago(sinceMs, style.nowMs)})`, style),
     ...indented(cause),

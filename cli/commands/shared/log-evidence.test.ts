@@ -37,10 +37,10 @@ test('a log that is not read in time is quoted as far as it has arrived, or said
   const entryOf = (id: string): OpenProblem =>
     decode('OpenProblem', encode('OpenProblem', { id, logSource: id, logScope: { taskIds: [id] } }));
   const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), timeout.signal);
-  assert.deepEqual(Object.fromEntries(found), { partial: 'FATAL: no space', silent: '(not read in time)' });
+  assert.deepEqual(Object.fromEntries(found), { partial: ['FATAL: no space'], silent: ['(not read in time)'] });
   const unconnected = { io, control: () => new Promise(() => undefined) } as unknown as Context;
   const late = await readEvidence(unconnected, [entryOf('silent')], timeout.signal);
-  assert.deepEqual(Object.fromEntries(late), { silent: '(not read in time)' });
+  assert.deepEqual(Object.fromEntries(late), { silent: ['(not read in time)'] });
 });
 
 test('a running service is quoted by the message that it repeats since the fault, whatever its words', async () => {
@@ -52,7 +52,7 @@ test('a running service is quoted by the message that it repeats since the fault
     const io = { clock: systemClock, signal: new AbortController().signal };
     const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
     const entry = { id: 'e', logSource: 'web', serviceIds: ['web'], logScope: { taskIds: ['t'], sinceMs } };
-    return (await readEvidence(context, [decode('OpenProblem', encode('OpenProblem', entry))])).get('e');
+    return (await readEvidence(context, [decode('OpenProblem', encode('OpenProblem', entry))])).get('e')?.join();
   };
   const refusal = '500 -ERR max number of clients reached';
   const usual = ['synced 7 items', 'synced 12 items'];

@@ -1,18 +1,20 @@
-/** Quotes the log line that probably explains an entry. The client reads it with its own rights, so it never reaches a notification. */
+/** Quotes the log lines that probably explain an entry. The client reads them with its own rights, so they never reach a notification. */
 import { stripVTControlCharacters } from 'node:util';
 import { untilAborted } from '../../../proto/base/abort.ts';
 import { timeoutSignal } from '../../../proto/base/clock.ts';
 import { oneLine } from '../../../proto/base/text/one-line.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
+import type { LogScope } from '../../../proto/gen/tallship/v1/LogScope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Context } from '../../context.ts';
 
 const entriesMax = 10;
 const linesMax = 50;
+const quotesMax = 3;
 const lengthMax = 240;
 const waitMsMax = 4000;
 /** How much of the log before a fault shows what a service usually writes. */
-const usualMs = 10 * 60_000;
+const usual = { periodMs: 10 * 60_000, linesMax: 500 } as const;
 const errorWords =
   /(error|exception)\b|\b(fatal|panic|emerg|crit(ical)?|fail(ed|ure)|denied|refused|cannot|unable to|not found|no such)\b/i;
 /** Matches the frames of stack traces, and the request lines of access logs, whose paths and statuses may have any word. */
@@ -45,50 +47,90 @@ export function tellingLine(lines: readonly string[], { isOfTask }: { isOfTask: 
   return line && oneLine(line, lengthMax);
 }
 
-/** The telling log line of each entry that has one, by the entry's ID. It never throws, and says so if a log is not read in time. */
+interface Log {
+  /** Absent for the log of a single task. */
+  readonly serviceId?: string | undefined;
+  readonly scope: LogScope;
+}
+
+interface Quotes {
+  /** A line of the kind that the log did not have before the fault. */
+  readonly fresh?: string | undefined;
+  /** The line that `tellingLine` picks, whether or not it is new. */
+  readonly telling?: string | undefined;
+}
+
+type ReadLog = (
+  log: Log,
+  range: { sinceMs: number; untilMs?: number; tail: number },
+) => Promise<{ records: LogRecord[]; isLate: boolean }>;
+
+function logReader(context: Context, timeout: AbortSignal): ReadLog {
+  const signal = AbortSignal.any([context.io.signal, timeout]);
+  return async ({ serviceId, scope: { taskIds } }, range) => {
+    const records: LogRecord[] = [];
+    let isLate = false;
+    try {
+      // The timeout also covers the connection, which may wait for a leader.
+      const { api } = await untilAborted(context.control(), signal);
+      // With several task IDs alone, the manager would read the logs of all services.
+      const selector = { taskIds, serviceIds: serviceId === undefined ? [] : [serviceId] };
+      for await (const record of api.logs({ ...selector, ...range }, { signal })) records.push(record);
+    } catch {
+      // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
+      isLate = timeout.aborted;
+    }
+    return { records: records.filter(({ gap }) => !gap).toSorted((a, b) => a.atMs - b.atMs), isLate };
+  };
+}
+
+/** A line belongs to the fault if the service did not write it before, and it either reads like an error or is repeated. */
+async function quote(read: ReadLog, log: Log): Promise<Quotes> {
+  const { taskIds, sinceMs } = log.scope;
+  if (taskIds.length === 0) return {};
+  const isOfTask = log.serviceId === undefined;
+  const linesOf = (records: readonly LogRecord[]): string[] => records.map(({ line }) => line.toString());
+  const { records, isLate } = await read(log, { sinceMs, tail: linesMax });
+  const telling = tellingLine(linesOf(records), { isOfTask }) ?? (isLate ? '(not read in time)' : undefined);
+  if (isOfTask || (telling === undefined && repeated(records).length === 0)) return { telling };
+  const before = await read(log, {
+    sinceMs: Math.max(0, sinceMs - usual.periodMs),
+    untilMs: sinceMs,
+    tail: usual.linesMax,
+  });
+  const messages = new Set(before.records.map(messageOf));
+  const unusual = before.isLate ? [] : records.filter((one) => !messages.has(messageOf(one)));
+  const last = linesOf(repeated(unusual)).at(-1);
+  return { telling, fresh: tellingLine(linesOf(unusual), { isOfTask }) ?? (last && oneLine(textOf(last), lengthMax)) };
+}
+
+/**
+ * The log lines of each entry that has some, by the entry's ID. The line of a dependency begins with that service's name. It never throws,
+ * and says so if the entry's own log is not read in time.
+ */
 export async function readEvidence(
   context: Context,
   entries: readonly OpenProblem[],
   timeout: AbortSignal = timeoutSignal(context.io.clock, waitMsMax),
-): Promise<Map<string, string>> {
-  const found = new Map<string, string>();
-  const signal = AbortSignal.any([context.io.signal, timeout]);
-  const read = async ({ id, logSource = '', logScope, serviceIds }: OpenProblem): Promise<void> => {
-    const { taskIds, sinceMs } = logScope ?? { taskIds: [], sinceMs: 0 };
-    if (taskIds.length === 0) return;
-    const isOfTask = !serviceIds.includes(logSource);
-    // With several task IDs alone, the manager would read the logs of all services.
-    const selector = { taskIds, serviceIds: isOfTask ? [] : [logSource] };
-    let isLate = false;
-    const readLog = async (range: { sinceMs: number; untilMs?: number }): Promise<LogRecord[]> => {
-      const records: LogRecord[] = [];
-      try {
-        // The timeout also covers the connection, which may wait for a leader.
-        const { api } = await untilAborted(context.control(), signal);
-        for await (const record of api.logs({ ...selector, ...range, tail: linesMax }, { signal }))
-          records.push(record);
-      } catch {
-        // The lines that have arrived still count, because one node that does not answer must not hide those of the others.
-        isLate = timeout.aborted;
-      }
-      return records.filter(({ gap }) => !gap).toSorted((a, b) => a.atMs - b.atMs);
-    };
-    /** Whatever its words, a message belongs to the fault if the service repeats it now and did not write it before. */
-    const newMessage = async (candidates: readonly LogRecord[]): Promise<string | undefined> => {
-      if (candidates.length === 0) return undefined;
-      const usual = new Set(
-        (await readLog({ sinceMs: Math.max(0, sinceMs - usualMs), untilMs: sinceMs })).map(messageOf),
-      );
-      const record = isLate ? undefined : candidates.findLast((one) => !usual.has(messageOf(one)));
-      return record && oneLine(textOf(record.line.toString()), lengthMax);
-    };
-    const records = await readLog({ sinceMs });
-    const lines = records.map(({ line }) => line.toString());
-    const line = tellingLine(lines, { isOfTask }) ?? (await newMessage(repeated(records)));
-    if (line !== undefined) found.set(id, line);
-    else if (isLate) found.set(id, '(not read in time)');
+): Promise<Map<string, string[]>> {
+  const read = logReader(context, timeout);
+  const wanted = entries.filter(({ logScope }) => logScope !== undefined).slice(0, entriesMax);
+  const quotedIds = new Set(wanted.flatMap(({ serviceIds }) => serviceIds));
+  const linesOf = async ({ logSource = '', logScope, serviceIds, dependencyLogs }: OpenProblem): Promise<string[]> => {
+    const serviceId = serviceIds.includes(logSource) ? logSource : undefined;
+    const others = (dependencyLogs?.services ?? []).filter((one) => !quotedIds.has(one.serviceId));
+    const [own, ...ofOthers] = await Promise.all([
+      logScope && quote(read, { serviceId, scope: logScope }),
+      ...others.map((one) => quote(read, one)),
+    ]);
+    const named = others.flatMap(({ serviceName }, at) => {
+      const line = ofOthers[at]?.fresh;
+      return line === undefined ? [] : `${serviceName} | ${line}`;
+    });
+    const first = own?.fresh ?? (named.length === 0 ? own?.telling : undefined);
+    // An error passes from a dependency to its clients, so the last lines are closest to the cause.
+    return [first ?? [], named].flat().slice(-quotesMax);
   };
-  const wanted = entries.filter(({ logSource }) => logSource !== undefined).slice(0, entriesMax);
-  await Promise.allSettled(wanted.map(read));
-  return found;
+  const found = await Promise.all(wanted.map(async (entry) => [entry.id, await linesOf(entry)] as const));
+  return new Map(found.filter(([, lines]) => lines.length > 0));
 }

@@ -60,7 +60,7 @@ export async function problemsIfKnown(context: Context, stack = ''): Promise<Ope
 export function noteEntries(
   { io, command }: Context,
   entries: readonly OpenProblem[],
-  evidence?: ReadonlyMap<string, string>,
+  evidence?: ReadonlyMap<string, readonly string[]>,
 ): void {
   const style = {
     paint: (_: string, text: string): string => text,

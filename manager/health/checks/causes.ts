@@ -16,15 +16,23 @@ import { isFailing, sinceMsOf } from '../alert-history.ts';
 import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
 import { silentServersOf } from '../network/dns-servers.ts';
+import { withDependencyLogs } from '../remedies/dependency-logs.ts';
 import { withRecentRelease } from '../remedies/recent-release.ts';
 import { taskStep, withStep } from '../remedies/ways.ts';
 import { namesText } from '../risks/risk.ts';
-import { configuredServices, dependencyText, explain, usedServices, type Dependency } from './dependencies.ts';
+import {
+  configuredServices,
+  dependencyText,
+  explain,
+  findDependencies,
+  type Dependencies,
+  type Dependency,
+} from './dependencies.ts';
 import { isNewTask } from './failed-requests.ts';
 import { faultyPeersOf } from './links.ts';
 import { isCrashing } from './services.ts';
 
-/** A service needs another one if it has used it since this long before its entry began. A new leader must watch the flows for as long. */
+/** A service uses another one if the flows have shown that since this long before its entry began. */
 const usedMs = 120_000;
 
 /** Adds the objects that a service needs to the verdicts of a check whose subjects are services. */
@@ -33,6 +41,10 @@ export function withCauses(check: Check, facts: Facts): Check {
     sinceMsOf(facts.verdicts.periodsOf(check.kind, id), isFailing);
   const failingIds = (): string[] =>
     facts.verdicts.watched(check.kind).filter((id) => sinceMsOfFault(id) !== undefined);
+  const dependencyIdsOf = (id: string): readonly string[] => {
+    const { verdict } = { ...facts.verdicts.periodsOf(check.kind, id).at(-1) };
+    return verdict?.state === 'failing' ? (verdict.description.dependencyIds ?? []) : [];
+  };
   return {
     ...check,
     affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failingIds() : [])],
@@ -40,8 +52,8 @@ export function withCauses(check: Check, facts: Facts): Check {
       const [{ report }, failing] = [changes, failingIds()];
       const records = failing.length === 0 ? [] : [...report.flows, ...report.dnsFailures];
       const names = new Set(records.map(({ source }) => source.service));
-      const isClient = (id: string): boolean => names.has(view.get('SERVICE', id)?.spec.name ?? '');
-      const changed = changes.links.length > 0 ? failing : failing.filter(isClient);
+      const hasFlows = (id: string): boolean => names.has(view.get('SERVICE', id)?.spec.name ?? '');
+      const changed = failing.filter((id) => changes.links.length > 0 || [id, ...dependencyIdsOf(id)].some(hasFlows));
       return [...(check.affectedByFlows?.(view, changes, nowMs) ?? []), ...changed];
     },
     judge(view, id, context) {
@@ -69,18 +81,20 @@ function explainFault(
   const ofNodes = needsOfNodes(view, nodeIds, parts);
   const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
   const isOfApplication = own.logSource !== undefined;
-  const used = usedServices(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? []);
-  const configured = nowMs < facts.startedAtMs + usedMs ? configuredServices(view, service) : [];
-  const unseen = configured.filter(({ id }) => !used.some((one) => one.service.id === id));
-  const dependencies =
+  const { used, all } =
     isOfApplication || own.isUnanswered === true
-      ? [...used, ...unseen.map((one) => ({ service: one, connections: [] }))]
-      : [];
+      ? findDependencies(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? [])
+      : { used: [], all: [] };
   // Other services and full disks can explain only a failure of the application itself.
-  const description = isOfApplication ? withDependencies(view, service, stated, dependencies, nowMs) : stated;
-  const releases = failedReleases(view, service, sinceMs);
+  const description = isOfApplication ? withDependencies(view, service, stated, { used, all }, nowMs) : stated;
+  const releases = [service, ...all].flatMap((one) => failedReleases(view, one, sinceMs));
   const ofDns = silentServersOf(view, facts, id, nowMs);
-  const ofLinks = needsOfLinks(view, facts, { service, description: own, nodeIds, dependencies });
+  const ofLinks = needsOfLinks(view, facts, {
+    service,
+    description: own,
+    nodeIds,
+    dependencies: used.filter(({ client }) => client.id === id),
+  });
   const needs = [
     ...(description.needs ?? []),
     ...ofDns,
@@ -92,9 +106,9 @@ function explainFault(
   const isExplained =
     [...ofNodes, ...ofDns, ...releases, ...ofLinks].length > 0 ||
     nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
-    dependencies.some((one) => explain(view, one, nowMs) !== undefined);
+    used.some((one) => explain(view, one, nowMs) !== undefined);
   const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
-  return { ...advised, needs };
+  return { ...withDependencyLogs(view, service, advised), needs };
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */
@@ -195,21 +209,17 @@ function withDependencies(
   view: View,
   service: Service,
   description: Description,
-  dependencies: readonly Dependency[],
+  { used, all }: Dependencies,
   nowMs: number,
 ): Description {
   const { id } = service;
-  const explained = dependencies.flatMap((one) => {
+  const explained = used.flatMap((one) => {
     const explanation = explain(view, one, nowMs);
-    return explanation === undefined ? [] : { name: one.service.spec.name, ...explanation };
+    const through = one.client.id === id ? '' : `${one.client.spec.name}, which needs `;
+    return explanation === undefined ? [] : { name: through + one.service.spec.name, ...explanation };
   });
-  const called = dependencies.filter(({ connections }) => connections.length > 0);
-  const needs = [
-    ...(description.needs ?? []),
-    ...explained.flatMap((one) => one.needs),
-    need('connections', id),
-    ...called.flatMap((one) => [need('domains', one.service.id), need('responses', one.service.id)]),
-  ];
+  const called = used.filter(({ client, connections }) => client.id === id && connections.length > 0);
+  const needs = [...(description.needs ?? []), ...explained.flatMap((one) => one.needs), need('connections', id)];
   const first = explained.find(({ remedy }) => remedy !== undefined) ?? explained[0];
   const calls =
     description.isWaiting === true && called.length > 0 ? called.map((one) => dependencyText(view, one)) : [];
@@ -223,7 +233,7 @@ function withDependencies(
     cause: endWithAdvice(description.cause, finding),
     remedy: first?.remedy ?? description.insteadOfLog ?? description.remedy,
     needs,
-    writerIds: [id, ...dependencies.map((one) => one.service.id)],
+    dependencyIds: all.map((one) => one.id),
   };
   return first === undefined ? withDoubtedUpdate(view, service, described) : described;
 }

@@ -13,6 +13,7 @@ import { ruleOf, type Connection, type Traffic, type Users } from '../facts/traf
 import { startRemedy } from '../remedies/start-advice.ts';
 
 export interface Dependency {
+  readonly client: Service;
   readonly service: Service;
   /** The connections to the service that have been seen lately. */
   readonly connections: readonly Connection[];
@@ -47,7 +48,7 @@ export function configuredServices(view: View, { id, spec }: Service): Service[]
  * The services that a client has connected to, or has failed to look up, since a time. If `taskIds` names any of its tasks, only their
  * releases count, because another release may use other services.
  */
-export function usedServices(
+function usedServices(
   view: View,
   client: Service,
   traffic: Traffic,
@@ -73,10 +74,47 @@ export function usedServices(
     .flatMap((name) => view.byName('SERVICE', name) ?? [])
     .filter(({ id, spec }) => id !== client.id && !isJob(spec.mode))
     .map((service) => ({
+      client,
       service,
       connections: calls.filter(({ host }) => host === service.spec.name),
       frozen: view.tasksOfService(service.id).find((task) => isServing(task) && traffic.frozen.has(task)),
     }));
+}
+
+/** What a service depends on, directly or not. Direct dependencies come first. */
+export interface Dependencies {
+  /** The uses that the flows show, all the way from the service. Only these can be named as a cause. */
+  readonly used: readonly Dependency[];
+  /** The services in `used`, and those that it takes a `depends_on` to reach. */
+  readonly all: readonly Service[];
+}
+
+/** `sinceMs` and `taskIds` are as for `usedServices`. */
+export function findDependencies(
+  view: View,
+  service: Service,
+  traffic: Traffic,
+  sinceMs: number,
+  taskIds: readonly string[],
+): Dependencies {
+  const usedBy = (client: Service): Dependency[] =>
+    usedServices(view, client, traffic, sinceMs, taskIds).filter((one) => one.service.id !== service.id);
+  const reach = (nextOf: (client: Service) => Service[]): Service[] => {
+    const found = new Map([[service.id, service]]);
+    for (const client of found.values()) for (const next of nextOf(client)) found.set(next.id, next);
+    return [...found.values()];
+  };
+  const servicesUsedBy = (client: Service): Service[] => usedBy(client).map((one) => one.service);
+  return {
+    used: reach(servicesUsedBy).flatMap(usedBy),
+    all: reach((client) => [...servicesUsedBy(client), ...declaredServices(view, client)]).slice(1),
+  };
+}
+
+/** A name in the environment does not count here, because it says nothing about the direction: a database's user may be named `app`. */
+function declaredServices(view: View, service: Service): Service[] {
+  const names = dependenciesOf(view, { serviceName: service.spec.name, labels: service.spec.labels });
+  return names.length === 0 ? [] : configuredServices(view, service).filter(({ spec }) => names.includes(spec.name));
 }
 
 /** Returns undefined if nothing is known to be wrong with the dependency. */

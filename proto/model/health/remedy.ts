@@ -57,6 +57,7 @@ export const remedyKinds = {
   'service update': keepsData,
   'stack history': readOnly,
   'stack import --undo': losesData,
+  'stack logs': readOnly,
   'stack rollback': keepsData,
   'stack rollback --with-data': losesData,
   'stack start': keepsData,

@@ -63,10 +63,14 @@ test('a domain whose requests hang says so, and names what its tasks wait for', 
   );
 });
 
-test('a domain whose requests get server errors says so, and suggests the log', async (t) => {
+test('a domain whose requests get server errors says so, and suggests the logs', async (t) => {
   const cluster = await start(t);
   breakPages(cluster, () => answer(500));
-  await expectEntry(cluster, 'domain-failing', /is down: \w+ requests end with a 5xx status: tsctl service logs/);
+  await expectEntry(
+    cluster,
+    'domain-failing',
+    /is down: \w+ requests end with a 5xx status: tsctl stack logs .* shop_db$/,
+  );
 });
 
 test('an update in doubt is the cause of its failing requests, and not a database that only the old tasks use', async (t) => {

@@ -145,8 +145,11 @@ function openBus(
       onReport: (report) => notifier.notify(report),
     });
   const [flow, stat] = [open('flow', reports), open('stat', stats)];
-  const readLogs: Bus['readLogs'] = async function* ({ serviceIds, taskIds, tail }) {
-    yield* programs.logsOf(taskIds.length > 0 ? taskIds : serviceIds, tail);
+  const readLogs: Bus['readLogs'] = async function* ({ serviceIds, taskIds, tail = Infinity, sinceMs, untilMs }) {
+    const lines = programs
+      .logsOf(taskIds.length > 0 ? taskIds : serviceIds)
+      .filter(({ atMs }) => atMs >= (sinceMs ?? 0) && atMs <= (untilMs || Infinity));
+    yield* lines.slice(Math.max(0, lines.length - tail));
   };
   const bus = { publish, addresses: () => [], readLogs, telemetry: { flow, stat, reports, stats } };
   return { bus: bus as unknown as Bus, flow, stat };

@@ -102,12 +102,12 @@ export function statusCommand(context: Context): Command {
         if (entry !== undefined) shownIds.add(entry.id);
         const isPortListed = [...(row.problems ?? []), ...(row.risks ?? [])].some(({ kind }) => kind === 'port-closed');
         const port = isPortListed ? undefined : ports.get(service.id);
-        const line = entry && evidence.get(entry.id);
+        const lines = evidence.get(entry?.id ?? '') ?? [];
         const texts = [
           row.cause,
           isForReading && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
           port && !isStatedIn(row.cause, port) && port.text,
-          line && `log: ${line}`,
+          ...lines.map((line) => `log: ${line}`),
         ];
         return { ...row, cause: texts.filter(Boolean).join('; ') };
       });

@@ -5,6 +5,7 @@ import type { FailedChecksInput as _tallship_v1_FailedChecksInput, FailedChecks 
 import type { AffectedObjectsInput as _tallship_v1_AffectedObjectsInput, AffectedObjects as _tallship_v1_AffectedObjects } from '../../tallship/v1/AffectedObjects.ts';
 import type { LogScopeInput as _tallship_v1_LogScopeInput, LogScope as _tallship_v1_LogScope } from '../../tallship/v1/LogScope.ts';
 import type { RemedyInput as _tallship_v1_RemedyInput, Remedy as _tallship_v1_Remedy } from '../../tallship/v1/Remedy.ts';
+import type { DependencyLogsInput as _tallship_v1_DependencyLogsInput, DependencyLogs as _tallship_v1_DependencyLogs } from '../../tallship/v1/DependencyLogs.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface OpenProblemInput {
@@ -80,6 +81,10 @@ export interface OpenProblemInput {
    * `command`, for programs. A credential that is limited to stacks gets only the kind, because the arguments may name other stacks.
    */
   'remedy'?: (_tallship_v1_RemedyInput);
+  /**
+   * Set if `log_source` is a service that depends on other services of its stack, whose logs may have the cause.
+   */
+  'dependencyLogs'?: (_tallship_v1_DependencyLogsInput);
 }
 
 export interface OpenProblem {
@@ -155,4 +160,8 @@ export interface OpenProblem {
    * `command`, for programs. A credential that is limited to stacks gets only the kind, because the arguments may name other stacks.
    */
   'remedy'?: (_tallship_v1_Remedy);
+  /**
+   * Set if `log_source` is a service that depends on other services of its stack, whose logs may have the cause.
+   */
+  'dependencyLogs'?: (_tallship_v1_DependencyLogs);
 }

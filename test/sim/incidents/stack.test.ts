@@ -1,0 +1,129 @@
+/** A site whose domain leads to `web`, which calls `api`, which calls `db`, in a cluster that has run for ten minutes. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
+import { site } from './compose.ts';
+import { Installation } from './installation.ts';
+import type { Run } from './programs.ts';
+
+interface Options {
+  /** Whether the Compose file has `depends_on`. */
+  readonly isDeclared?: boolean;
+  /** Whether the flows show the connections. */
+  readonly isSeen?: boolean;
+}
+
+async function start(t: TestContext, { isDeclared = false, isSeen = true }: Options = {}) {
+  const cluster = await Installation.start(t);
+  const alerts: string[] = [];
+  cluster.sites.set('chat.test', ({ body }) => {
+    const { event, kind, object, isRisk } = JSON.parse(body) as Record<string, string>;
+    if (isRisk === undefined) alerts.push(`${event} ${kind} ${object}`);
+    return { status: 200 };
+  });
+  await cluster.tsctl('cluster notify set chat https://chat.test/hook');
+  /** While `error` is set, the API logs it, and the site fails its visitors. */
+  const state = { error: '', isFailing: false };
+  const connect = (run: Run, name: string): void => void (isSeen && run.connect(name));
+  cluster.programs.set('web', {
+    respond(run) {
+      connect(run, 'shop_api');
+      const fails = cluster.isVisiting && (state.error !== '' || state.isFailing);
+      if (fails) run.log('ERROR upstream request failed');
+      return { status: fails ? 500 : 200, durationMs: 20 };
+    },
+  });
+  for (const image of ['api', 'api2'])
+    cluster.programs.set(image, {
+      step(run) {
+        connect(run, 'shop_db');
+        if (state.error !== '') run.log(state.error);
+      },
+    });
+  cluster.programs.set('db', { step: (run) => run.log(`ERROR: duplicate key ${run.ageMs}`) });
+  const on = (...names: string[]): object => (isDeclared ? { depends_on: names } : {});
+  const deploy = (images: { api?: string; worker?: string } = {}): Promise<void> =>
+    cluster.deploy({
+      services: {
+        web: site('web', {}, on('api', 'mailer')),
+        api: { image: images.api ?? 'api', ...on('db') },
+        db: { image: 'db', environment: { USER: 'web' } },
+        mailer: { image: 'mailer' },
+        worker: { image: images.worker ?? 'worker' },
+      },
+    });
+  await deploy();
+  cluster.visited.add('shop.test');
+  await cluster.wait(600_000);
+  const roots = async (): Promise<string[]> =>
+    (await listEntries(cluster))
+      .filter(({ severity, causedBy }) => severity !== 'risk' && causedBy === undefined)
+      .map(({ kind, object }) => `${kind} ${object}`);
+  const status = (): Promise<string> => cluster.tsctl('status --all', { code: 1 });
+  return { cluster, state, alerts, deploy, roots, status };
+}
+
+for (const [how, options] of [
+  ['the flows', {}],
+  ['`depends_on` alone', { isDeclared: true, isSeen: false }],
+] as const)
+  test(`a crashing database is one alert, if the site's need of it is known from ${how}`, async (t) => {
+    const { cluster, state, alerts, roots, status } = await start(t, options);
+    cluster.programs.set('db', { step: (run) => run.exit(1, 'PANIC: no space left on device') });
+    state.isFailing = true;
+    await cluster.wait(180_000);
+    assert.deepEqual(await roots(), ['crash-loop shop_db']);
+    const text = await status();
+    assert.match(text, /no space left[^]*shop\.test is down/);
+    assert.equal(/it needs shop_api,\s+which\s+needs\s+shop_db/.test(text), how === 'the flows', text);
+    cluster.programs.delete('db');
+    await cluster.wait(60_000);
+    state.isFailing = false;
+    await cluster.wait(900_000);
+    assert.deepEqual(alerts, ['started crash-loop shop_db', 'ended crash-loop shop_db']);
+  });
+
+test("the site's entry quotes the API's new error, and not the database's usual one", async (t) => {
+  const { cluster, state, status } = await start(t);
+  state.error = 'FATAL: password authentication failed';
+  await cluster.wait(60_000);
+  const text = await status();
+  assert.match(text, /log: ERROR upstream request failed\n\s+log: shop_api \| FATAL: password authentication failed/);
+  assert.doesNotMatch(text, /duplicate key|new release/);
+  await followRemedy(cluster, 'domain-failing', 'stack logs', { shows: /password authentication failed/ });
+});
+
+for (const [name, images] of [
+  ['api', { api: 'api2' }],
+  ['worker', { worker: 'worker2' }],
+] as const)
+  test(`a site that fails soon after a release of its ${name} names that release and its rollback`, async (t) => {
+    const { cluster, state, deploy } = await start(t);
+    await deploy(images);
+    await cluster.wait(150_000);
+    state.isFailing = true;
+    await cluster.wait(60_000);
+    const { cause = '' } = { ...(await listEntries(cluster)).find(({ kind }) => kind === 'domain-failing') };
+    const advice = new RegExp(`shop_${name} got a new release shortly before; .*\`tsctl (stack rollback shop 1)\``);
+    state.isFailing = false;
+    await cluster.tsctl(advice.exec(cause)?.[1] ?? assert.fail(cause));
+    assert.doesNotMatch(await cluster.tsctl('service ls'), /api2|worker2/);
+  });
+
+test('a dependency beside whose crashes the site has long worked does not hide a new fault', async (t) => {
+  const { cluster, state, alerts, roots } = await start(t, { isDeclared: true });
+  cluster.programs.set('mailer', { step: (run) => run.exit(1) });
+  await cluster.wait(900_000);
+  state.isFailing = true;
+  await cluster.wait(120_000);
+  assert.deepEqual(await roots(), ['crash-loop shop_mailer', 'domain-failing shop_web']);
+  assert.deepEqual(alerts, ['started crash-loop shop_mailer', 'started domain-failing shop_web']);
+});
+
+test('a service that the site does not depend on is an incident of its own', async (t) => {
+  const { cluster, state, roots } = await start(t, { isDeclared: true });
+  cluster.programs.set('worker', { step: (run) => run.exit(1) });
+  state.isFailing = true;
+  await cluster.wait(120_000);
+  assert.deepEqual(await roots(), ['crash-loop shop_worker', 'domain-failing shop_web']);
+});
