@@ -98,6 +98,7 @@ export function startLeading({
   backups: BackupLeader;
   restores: RestoreRequests;
   detector: HealthList;
+  requests: RequestHistory;
   history: Pick<LeaderHistory, 'nodesAhead'>;
   date: Pick<AgreedDate, 'now'>;
   running: Running[];
@@ -209,7 +210,7 @@ export function startLeading({
     startDeployer({
       ...common('deployer'),
       proxies: dispatcher.ingress,
-      writer: stackWriter(raft),
+      writer: stackWriter(raft, requests),
       requests,
     }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
@@ -241,5 +242,5 @@ export function startLeading({
     notifier,
     startEvents({ ...common('events'), raft, audit, publish }),
   ];
-  return { dispatcher, floating, backups, restores, detector: notifier, history, date, running };
+  return { dispatcher, floating, backups, restores, detector: notifier, requests, history, date, running };
 }

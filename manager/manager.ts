@@ -102,6 +102,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     backups: () => (raft.status().leading ? term?.backups : undefined),
     restores: () => (raft.status().leading ? term?.restores : undefined),
     detector: () => (raft.status().leading ? term?.detector : undefined),
+    requests: () => (raft.status().leading ? term?.requests : undefined),
     nodesAhead: () => (raft.status().leading ? (term?.history.nodesAhead() ?? []) : []),
   });
   const servers: RpcServer[] = [];

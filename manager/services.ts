@@ -33,6 +33,7 @@ import { nodeServices } from './node-services.ts';
 import type { HealthList } from './health/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { ReadLease } from './read-lease.ts';
+import type { PastRequests } from './routes/index.ts';
 import type { Store } from './store/index.ts';
 import { SecondVoter } from './second-voter.ts';
 import type { LatestReports } from './volumes/index.ts';
@@ -54,6 +55,7 @@ export interface ServicesOptions {
   readonly backups: BackupsServiceOptions['backups'];
   readonly restores: RestoresServiceOptions['restores'];
   readonly detector: () => HealthList | undefined;
+  readonly requests: () => PastRequests | undefined;
   readonly nodesAhead: () => readonly string[];
 }
 
@@ -72,6 +74,7 @@ export function createServices({
   backups,
   restores,
   detector,
+  requests,
   nodesAhead,
 }: ServicesOptions): { readonly forUsers: Implementations; readonly forNodes: Implementations } {
   const clusterMetrics = new ClusterMetrics(store, raft);
@@ -86,6 +89,7 @@ export function createServices({
   const control = createControl({
     store,
     latestReports,
+    requests,
     probes: () => detector()?.probes,
     raft: { status: () => raft.status(), linearizableRead: (signal) => lease.confirm(signal) },
     leasedRead: () => lease.read(),

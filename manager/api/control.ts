@@ -14,6 +14,7 @@ import { describeWithWays, type Present, type Probes } from '../health/index.ts'
 import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
+import { lostDomainsOfUpdates, type PastRequests } from '../routes/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import { viewAfter, type Store, type View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, reasonsToStay, type LatestReports } from '../volumes/index.ts';
@@ -64,6 +65,8 @@ export interface ControlOptions {
   readonly latestReports?: LatestReports;
   /** What the leader has found out about hosts and the backup repository. The ways to recover data depend on it. */
   readonly probes?: () => Probes | undefined;
+  /** The leader's history of requests, which says whether a domain that a change takes away has visitors. */
+  readonly requests?: () => PastRequests | undefined;
 }
 
 type Methods = Partial<Implementation<'Control'>>;
@@ -80,6 +83,7 @@ function objectMethods({
   checkpointSteps,
   restoreSteps,
   probes,
+  requests: pastRequests,
   leasedRead = () => raft.linearizableRead(),
 }: ControlOptions) {
   const pages = new ListPages(systemClock);
@@ -112,6 +116,7 @@ function objectMethods({
       const requests = changes.map((change) => parseChange(withRelocatedLabels(store.view(), change)));
       if (requests.some((change) => mayClaim(store.view(), change)))
         await checkChanges({ store, raft, openTunnel }, requests);
+      const before = store.view();
       let admitted: Admitted = { changed: [], warnings: [] };
       await store.update((tx) => {
         admitted = admitChanges(tx, requests, raft.status());
@@ -124,6 +129,7 @@ function objectMethods({
       return {
         objects,
         warnings: [
+          ...lostDomainsOfUpdates(pastRequests?.(), before, view, serviceIds),
           ...new Set(warnings),
           ...changeWarnings(view, serviceIds),
           ...stoppedWarnings(serviceIds.flatMap((id) => view.get('SERVICE', id) ?? [])),
@@ -134,7 +140,8 @@ function objectMethods({
       refuseLockedPlan(store.view(), stack, desired, credential);
       // A read-only credential runs no command in a container.
       const steps = credential?.role === 'read-only' ? undefined : restoreSteps;
-      const warnings = await checkDeploy({ store, raft, openTunnel, restoreSteps: steps }, stack, desired);
+      const options = { store, raft, openTunnel, restoreSteps: steps, requests: pastRequests?.() };
+      const warnings = await checkDeploy(options, stack, desired);
       return {
         warnings,
         dataLines: await describeDeployData({ store, checkpointSteps }, stack, desired, builds, signal),
@@ -187,7 +194,15 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
   } satisfies Methods;
 }
 
-function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restoreSteps, probes }: ControlOptions) {
+function stackAndVolumeMethods({
+  store,
+  raft,
+  openTunnel,
+  latestReports,
+  restoreSteps,
+  probes,
+  requests,
+}: ControlOptions) {
   const now = (): Present => ({ view: store.view(), probes: probes?.() });
   // Serializes the submissions for each stack. Two submissions for a new stack write no common object, so the store would not detect a
   // conflict between them.
@@ -203,7 +218,7 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports, restore
         if (desired !== undefined && !isRetry)
           await checkDeploy({ store, raft, openTunnel, restoreSteps }, stack, desired);
         const submit = (): Promise<DeploymentStatus> =>
-          submitDeployment(store, raft, request, actorOf(context), { checksLocks: true });
+          submitDeployment(store, raft, request, actorOf(context), { checksLocks: true, requests: requests?.() });
         return withWaysOfDeployment(await (desired?.preview ? previewCount.run('', submit) : submit()), now());
       }),
     async *WatchDeployment(request, { signal }) {

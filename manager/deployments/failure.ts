@@ -98,7 +98,7 @@ export function beginRollback(draft: DeploymentDraft, target: RollbackTarget, { 
   try {
     const conflict = versionConflictOf(view, target, withData) ?? copyConflictOf(view, target, withData);
     if (conflict !== undefined) throw conflict;
-    draft.writer.checkRollback(view, target, steps);
+    draft.warn(draft.writer.checkRollback(view, target, steps));
     draft.warn(mountWarningsOf(view, target, withData));
   } catch (error) {
     if (!(error instanceof AppError)) throw error;

@@ -69,6 +69,6 @@ export interface StackWriter {
   verify(tx: Transaction, revision: Revision): void;
   /** The names of the services whose present spec has not been seen to work. */
   unverified(view: View, stack: string, nowMs: number): string[];
-  /** Simulates the steps of a rollback, and throws the error with which one of them would be refused. */
-  checkRollback(view: View, target: Revision, steps: readonly DeploymentStep[]): void;
+  /** Simulates the steps of a rollback, and throws the error with which one of them would be refused. Returns warnings. */
+  checkRollback(view: View, target: Revision, steps: readonly DeploymentStep[]): string[];
 }

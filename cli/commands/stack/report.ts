@@ -37,6 +37,8 @@ export interface Report {
   preview?: { expiresAt?: string; user?: string; password?: string };
   variables?: readonly VariableSource[];
   warnings?: readonly string[];
+  /** The leader's warnings about the plan, which a dry run has too. */
+  planWarnings?: readonly string[];
   urls?: readonly string[];
   failingRoutes?: readonly { route: string; service: string; error: string }[];
   blockedFlows?: readonly BlockedFlow[];

@@ -43,6 +43,7 @@ import { isScaledToZero } from '../../../proto/model/services/stop-rule.ts';
 import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
+import type { PastRequests } from '../../routes/index.ts';
 import {
   clusterVersion,
   previewTransaction,
@@ -93,7 +94,7 @@ export async function submitDeployment(
   raft: Raft,
   request: SubmitDeploymentRequest,
   actor: string,
-  { checksLocks = false } = {},
+  { checksLocks = false, requests }: { checksLocks?: boolean; requests?: PastRequests | undefined } = {},
 ): Promise<DeploymentStatus> {
   if (clusterVersion(store.view()) < 3)
     throw new AppError('unsupported', 'the managers are too old to carry out deploys; upgrade all of them');
@@ -109,7 +110,7 @@ export async function submitDeployment(
       if (request.removal !== undefined) startRemoval(tx, raft, { ...request, removal: request.removal }, actor);
       else if (request.lifecycle !== undefined)
         startLifecycle(tx, raft, { ...request, lifecycle: request.lifecycle }, actor);
-      else if (request.desired === undefined) startRollback(tx, raft, request, actor);
+      else if (request.desired === undefined) startRollback(tx, raft, request, actor, requests);
       else startDeploy(tx, raft, { ...request, desired: adaptedStack(tx.view, request.stack, request.desired) }, actor);
       trim(tx, request.stack);
     }, actor);
@@ -302,7 +303,13 @@ function startRemoval(
     applyDecision(new DeploymentDraft(tx, writer, deployment), { type: 'perform', step });
 }
 
-function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest, actor: string): void {
+function startRollback(
+  tx: Transaction,
+  raft: Raft,
+  request: SubmitDeploymentRequest,
+  actor: string,
+  requests: PastRequests | undefined,
+): void {
   const { stack, rollbackTo = 0, withData = false } = request;
   const history = takeOver(tx, raft, stack, { by: `a rollback by ${actor}`, keep: rollbackTo });
   const choice = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
@@ -331,7 +338,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   recordCrashLoops(tx, stack, servicesOfStack(tx.view, stack));
   const draft = new DeploymentDraft(
     tx,
-    stackWriter(raft),
+    stackWriter(raft, requests),
     tx.create('DEPLOYMENT', newDeployment(tx, 'KIND_ROLLBACK', request, actor)),
   );
   if (!withData) draft.warn(dataLeftWarningsOf(tx.view, target));

@@ -7,8 +7,10 @@ import type { RestoreReply, RestoreStep } from '../../../proto/model/backups/res
 import type { CheckpointReply, CheckpointStep } from '../../../proto/model/data/checkpoint-steps.ts';
 import type { Steps } from '../../../proto/model/data/steps.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { activeRoutes } from '../../../proto/model/routes/routes.ts';
 import { isSpecChanged } from '../../../proto/model/services/up-to-date.ts';
 import { manualScaleWarnings } from '../../../proto/model/stacks/kept-scale.ts';
+import { routesOf } from '../../../proto/model/stacks/stack-changes.ts';
 import { toAppError, type AppError } from '../../../proto/rpc/index.ts';
 import {
   adaptedStack,
@@ -19,7 +21,7 @@ import {
 } from '../../deployments/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
-import { falseProtections } from '../../routes/index.ts';
+import { falseProtections, lostDomainWarnings, type PastRequests } from '../../routes/index.ts';
 import { previewTransaction, type Store, type View } from '../../store/index.ts';
 import { followProjectData, leftBehind } from '../../volumes/index.ts';
 import { admit } from '../admission/admit.ts';
@@ -40,6 +42,8 @@ export interface CheckOptions {
   readonly openTunnel: OpenTunnel;
   /** Runs commands in the containers of databases. Without it, an upgrade finds its obstacles only after the services have stopped. */
   readonly restoreSteps?: Steps<RestoreStep, RestoreReply> | undefined;
+  /** Without it, a plan does not say which visitors lose their site. */
+  readonly requests?: PastRequests | undefined;
 }
 
 const unaskedSteps: Steps<CheckpointStep, CheckpointReply> = { run: async () => ({}), pair: async () => [{}, {}] };
@@ -90,7 +94,13 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
   const storedOf = (name: string): ServiceSpec | undefined => before.byName('SERVICE', name)?.spec;
   // Warn about ineffective protections for all services, including unchanged ones, whose labels `checkChangedLabels` does not check.
   const unprotected = specs.flatMap((spec) => falseProtections(spec).map((one) => `service ${spec.name}: ${one}`));
+  // An omitted service keeps the old routes of its unfinished update, although its spec lacks them.
+  const served = activeRoutes(servicesOfStack(before, stack)).filter(
+    ({ service, isRetained }) => !isRetained || !desired.omittedServices.includes(service.spec.name),
+  );
+  const remaining = routesOf(servicesOfStack(outcome.after, stack).map(({ spec }) => spec));
   return [
+    ...lostDomainWarnings(options.requests, served, remaining),
     ...new Set([...hosts.warnings, ...ingress.warnings, ...warnings, ...unprotected]),
     ...dataPlan.warnings,
     ...manualScaleWarnings(specs, storedOf, deployed?.services ?? []),

@@ -1,6 +1,9 @@
+import { activeRoutes } from '../../../proto/model/routes/routes.ts';
 import { restoredSpec } from '../../../proto/model/stacks/kept-scale.ts';
+import { routesOf } from '../../../proto/model/stacks/stack-changes.ts';
 import { changesOfStep, remainderOf, type StackWriter } from '../../deployments/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
+import { lostDomainWarnings, type PastRequests } from '../../routes/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { admitStackRollback } from '../admission/admit.ts';
 import { planChanges } from '../objects/change.ts';
@@ -17,7 +20,8 @@ import {
 } from './stack-history.ts';
 import { restoreRevision } from './restore-revision.ts';
 
-export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
+/** With `requests`, a rollback warns of the visited domains that it takes away. */
+export function stackWriter(raft: Pick<RaftNode, 'status'>, requests?: PastRequests): StackWriter {
   const change: StackWriter['change'] = (tx, changes, remainder) =>
     planChanges(tx, changes.map(parseDeployedChange), raft.status(), remainder).flatMap(({ kind, object }) =>
       kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : [],
@@ -53,6 +57,7 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
           else change(tx, changesOfStep(tx.view, stack, step), remainder);
         });
       admitStackRollback(view, rehearse(view, builds));
+      return lostDomainWarnings(requests, activeRoutes(servicesOfStack(view, stack)), routesOf(specs));
     },
   };
 }

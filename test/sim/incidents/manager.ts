@@ -96,6 +96,7 @@ export async function startManager({ init, programs, publish }: ManagerOptions):
     backups: () => term.backups,
     restores: () => term.restores,
     detector: () => term.detector,
+    requests: () => term.requests,
     nodesAhead: () => term.history.nodesAhead(),
   });
   const configure: SimulatedManager['configure'] = (settings) =>

@@ -221,6 +221,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     });
     if (flags.upgradeData) await refuseOldUpgrade(control, rehearsal?.dataLines ?? []);
     shownWarnings.push(...(rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])));
+    if (shownWarnings.length > 0) report.planWarnings = shownWarnings;
     for (const warning of shownWarnings) note(context.io, `warning: ${warning}`);
     await showVolumePlan(context, specs.services, volumes ?? askVolumes());
     for (const line of rehearsal?.dataLines ?? []) printMessage(context.io, line);
