@@ -10,6 +10,11 @@ export function isFaulty({ health }: Rated): boolean {
   return severity[health] >= severity.degraded;
 }
 
+/** Takes the check mark from a state. */
+export function unchecked<T extends Rated>(state: T, isDoubted: boolean): T {
+  return isDoubted && state.health === 'ok' ? { ...state, health: 'unknown' } : state;
+}
+
 export function worstFirst<T extends Rated>(items: readonly T[]): T[] {
   return items.toSorted((a, b) => severity[b.health] - severity[a.health]);
 }

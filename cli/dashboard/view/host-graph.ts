@@ -3,6 +3,7 @@ import { nodesByMember, zones, type Graph, type MapEdge, type MapNode } from './
 import { hostGroups, type Group, type Scope } from './groups.ts';
 import { isFaulty, worstHealth } from './health.ts';
 import { describeTunnel, pairKey, total, type Link, type Model } from './model.ts';
+import { aroundHost } from './problems.ts';
 import { byteRate, counted } from './text.ts';
 
 /** From this many nodes on a ring, edge labels omit the hostnames, which would cover the boxes of neighbouring hosts. */
@@ -43,7 +44,9 @@ function hostNodes(model: Model, open: Group<Host> | undefined): MapNode[] {
   const isShown = (host: Host): boolean => open?.members.includes(host) ?? true;
   const nodes = model.hosts.filter(isShown).map(({ id, name, health, role, state }): MapNode => {
     const dots = model.tasksOf(id).map((task) => task.health);
-    const detail = `${role} · ${state === 'ready' ? counted(dots.length, 'task') : state}`;
+    const { length: problems } = aroundHost(model.problems ?? [], { id, name });
+    const summary = problems > 0 ? counted(problems, 'problem') : counted(dots.length, 'task');
+    const detail = `${role} · ${state === 'ready' ? summary : state}`;
     return {
       kind: 'host',
       id,

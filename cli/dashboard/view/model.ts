@@ -1,8 +1,8 @@
 import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
 import type { Domain } from '../tables-api.ts';
 import type { Denial } from './graph.ts';
-import { isFaulty, worstFirst, worstHealth } from './health.ts';
-import { ofFlow, ofHost, ofLink, ofServiceOrDeploy, rated, withContact } from './problems.ts';
+import { isFaulty, unchecked, worstFirst, worstHealth } from './health.ts';
+import { aroundHost, ofFlow, ofHost, ofLink, ofServiceOrDeploy, rated, withContact } from './problems.ts';
 import { byName, byteRate, latency } from './text.ts';
 
 export interface RatedFlow extends Flow {
@@ -49,7 +49,9 @@ const failedShareMin = 0.1;
 /** Builds the display model. If the leader's `problems` are known, they alone decide which services, hosts, links and flows are faulty. */
 export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domains: readonly Domain[] = []): Model {
   const services = snapshot.services.map((one) => rated(one, problems && ofServiceOrDeploy(problems, one)));
-  const hosts = snapshot.hosts.map((one) => rated(withContact(one, problems), problems && ofHost(problems, one)));
+  const hosts = snapshot.hosts
+    .map((one) => rated(withContact(one, problems), problems && ofHost(problems, one)))
+    .map((one) => unchecked(one, aroundHost(problems ?? [], one).length > 0));
   const domainsById = Map.groupBy(domains, ({ serviceId }) => serviceId);
   const hostsById = new Map(hosts.map((host) => [host.id, host]));
   const tasks = snapshot.tasks.toSorted(byName);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Host, Problem } from '../api.ts';
 import { sampleCluster } from '../testing/sample-cluster.ts';
+import { hostGraph } from './host-graph.ts';
 import { modelOf } from './model.ts';
 import { badgesOf, withContact } from './problems.ts';
 import { serviceGraph } from './service-graph.ts';
@@ -34,6 +35,24 @@ test('the badge of the hosts counts a problem that colours a host, although the 
   const where = { serviceIds: ['web'], nodeIds: ['a'] };
   const problems = [problem('proxy-blocked', { ...where, object: 'vm1' }), problem('crash-loop', where)];
   assert.equal(badgesOf(problems, [{ id: 'a', name: 'vm1' }]).hosts?.title, '1 host problem');
+});
+
+test('both ends of a failing link lose their check mark, but a host that only reports a failing domain does not', () => {
+  const sample = sampleCluster({ hosts: 3, stacks: 1, replicas: 1 });
+  const nodeIds = sample.hosts.map(({ id }) => id);
+  const model = modelOf(sample, [
+    problem('link-degraded', { nodeIds: nodeIds.slice(0, 2) }),
+    problem('domain-failing', { nodeIds, serviceIds: ['web'] }),
+  ]);
+  const { nodes } = hostGraph(model, { stack: undefined, path: [] });
+  assert.deepEqual(
+    nodes.map(({ health, detail }) => [health, detail.endsWith('1 problem')]),
+    [
+      ['unknown', true],
+      ['unknown', true],
+      ['ok', false],
+    ],
+  );
 });
 
 test("a domain on the map has the colour of its certificate's problem", () => {

@@ -58,11 +58,14 @@ export function ofGroup(entries: readonly Problem[], services: readonly Service[
   );
 }
 
-/** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
-export function ofHost(entries: readonly Problem[], { id }: Named): Problem[] {
-  const isOfHost = (entry: Problem): boolean =>
-    entry.kind === quorumLostKind || (isOfNodes(entry) && !entry.kind.startsWith('link-'));
-  return entries.filter((entry) => entry.nodeIds.includes(id) && isOfHost(entry));
+/** The entries that `tsctl node inspect` has for a host: its own, and those of its links. */
+export function aroundHost(entries: readonly Problem[], { id }: Named): Problem[] {
+  return entries.filter((entry) => entry.nodeIds.includes(id) && (entry.kind === quorumLostKind || isOfNodes(entry)));
+}
+
+/** The entries that colour a host. That of a link does not, because the fault may be at the other end. */
+export function ofHost(entries: readonly Problem[], host: Named): Problem[] {
+  return aroundHost(entries, host).filter(({ kind }) => !kind.startsWith('link-'));
 }
 
 /** The entries that say that the link between two hosts fails. A host that is down takes its links with it. */

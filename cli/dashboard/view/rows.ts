@@ -2,7 +2,7 @@
 import { concernsVolume } from '../../../proto/model/health/problem-scope.ts';
 import type { Health, Named, Problem, ProblemList } from '../api.ts';
 import type { Domain, Rated, Volume } from '../tables-api.ts';
-import { worstFirst } from './health.ts';
+import { unchecked, worstFirst } from './health.ts';
 import { rated } from './problems.ts';
 
 type Listed = Partial<Pick<ProblemList, 'problems' | 'risks'>>;
@@ -17,11 +17,6 @@ const backupFaults = new Map([
 /** The entries about the backups as a whole, problems first. */
 export function ofBackups({ problems = [], risks = [] }: Listed): Problem[] {
   return [...problems, ...risks].filter(({ kind }) => backupFaults.has(kind));
-}
-
-/** Takes the check mark from a state. */
-function unchecked<T extends Rated>(state: T, isDoubted: boolean): T {
-  return isDoubted && state.health === 'ok' ? { ...state, health: 'unknown' } : state;
 }
 
 /** The sentence about the cluster's backups. It has no check mark while the list has an entry about them. */

@@ -9,9 +9,14 @@ export interface ProblemScope {
   readonly affected?: Readonly<Record<'stacks' | 'serviceIds' | 'volumes', readonly string[]>> | undefined;
 }
 
-/** Whether an entry is about nodes themselves, and not about the services on them. */
+/**
+ * Whether an entry's fault is on the nodes that it names, even if services suffer from it. A failing domain names nodes too, but only as
+ * its witnesses.
+ */
 export function isOfNodes({ kind, nodeIds, serviceIds }: ProblemScope): boolean {
-  return (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-)/.test(kind);
+  return (
+    (nodeIds.length > 0 && serviceIds.length === 0) || /^(proxy-|versions-|port-blocked|dns-server-down)/.test(kind)
+  );
 }
 
 export interface ServiceScope {

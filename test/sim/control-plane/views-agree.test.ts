@@ -63,14 +63,14 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
   ['disk-low', ofDisk(nodeDisk), [...host, 'volume shop_web']],
   ['pool-low', ofDisk(poolDisk), [...host, 'volume copied']],
   ['bind-filling', ofDisk(bindDisk(['/srv/files'])), [...host, 'volume /srv/files']],
-  ['proxy-failed proxy-blocked', { ...ofService, ...ofNode }, [...host, ...service]],
+  ['proxy-failed proxy-blocked port-blocked dns-server-down', { ...ofService, ...ofNode }, [...host, ...service]],
   ['crash-loop restarting tasks-failing job-late update-failed deploy-stuck port-closed', ofService, service],
   [
     'connections-failing lookups-failing release-worse requests-failing requests-slow import-unfinished',
     ofService,
     service,
   ],
-  ['domain-failing port-blocked dns-server-down', { ...ofService, nodeIds: ['a'] }, service],
+  ['domain-failing', { ...ofService, nodeIds: ['a'] }, service],
   ['certificate-failed certificate-expiring', { ...ofService, object: 'shop.test' }, [...service, 'certificates']],
   [
     'volume-unavailable data-missing failover copy-late',

@@ -3,7 +3,7 @@ import { otherPeers } from '../../api.ts';
 import { connectionEntry, linkEntry, serviceEntry, taskEntry } from '../../view/entries.ts';
 import { worstFirst } from '../../view/health.ts';
 import { describeServices } from '../../view/host-graph.ts';
-import { ofHost } from '../../view/problems.ts';
+import { aroundHost } from '../../view/problems.ts';
 import { Graphs } from './graphs.tsx';
 import { EntryList, Facts, Missing, type Page } from './parts.tsx';
 import { OwnEntries } from './problems.tsx';
@@ -23,7 +23,7 @@ export function HostPanel({ page, id }: ObjectProps): VNode {
     <>
       <h2>{host.name}</h2>
       {actions?.({ kind: 'host', id })}
-      <OwnEntries page={page} select={(entries) => ofHost(entries, host)} />
+      <OwnEntries page={page} select={(entries) => aroundHost(entries, host)} />
       <Facts
         facts={{
           State: host.state,

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { binarySize } from '../../../output/units.ts';
 import type { Host } from '../../api.ts';
 import type { HostUsage, Share } from '../../tables-api.ts';
-import { ofHost } from '../../view/problems.ts';
+import { aroundHost } from '../../view/problems.ts';
 import { counted } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
@@ -64,7 +64,7 @@ export function HostTable(props: TableProps): VNode {
       cell: ({ id, name, state, availability }) => [
         state !== availability && `${state} `,
         availability && <span class="chip degraded">{availability === 'drain' ? 'drained' : 'paused'}</span>,
-        <Titles entries={ofHost(entries, { id, name })} />,
+        <Titles entries={aroundHost(entries, { id, name })} />,
       ],
     },
     { title: 'Role', key: ({ role }) => role, cell: ({ role }) => role },
