@@ -112,10 +112,7 @@ export function createServices({
       dnsHook,
       proxies: () => dispatcher()?.ingress.nodes() ?? [],
       proxyChanges: () => dispatcher()?.ingress.changes,
-      problems() {
-        const { problems = [], acknowledged = [] } = detector()?.list() ?? {};
-        return [...problems, ...acknowledged];
-      },
+      healthList: () => detector()?.list(),
     }),
     Backups: backupsService({ store, backups }),
     VolumeReplication: volumeReplication(store, latestReports),

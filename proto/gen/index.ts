@@ -417,6 +417,7 @@ import type * as RotateTokenRequest_ from './tallship/v1/RotateTokenRequest.ts';
 import type * as RouteNames_ from './tallship/v1/RouteNames.ts';
 import type * as RouteRules_ from './tallship/v1/RouteRules.ts';
 import type * as RouteStatus_ from './tallship/v1/RouteStatus.ts';
+import type * as RouteVerdict_ from './tallship/v1/RouteVerdict.ts';
 import type * as RunJobRequest_ from './tallship/v1/RunJobRequest.ts';
 import type * as RunJobResponse_ from './tallship/v1/RunJobResponse.ts';
 import type * as S3Target_ from './tallship/v1/S3Target.ts';
@@ -948,6 +949,7 @@ export interface MessageTypes {
   RouteNames: { input: RouteNames_.RouteNamesInput; output: RouteNames_.RouteNames };
   RouteRules: { input: RouteRules_.RouteRulesInput; output: RouteRules_.RouteRules };
   RouteStatus: { input: RouteStatus_.RouteStatusInput; output: RouteStatus_.RouteStatus };
+  RouteVerdict: { input: RouteVerdict_.RouteVerdictInput; output: RouteVerdict_.RouteVerdict };
   RunJobRequest: { input: RunJobRequest_.RunJobRequestInput; output: RunJobRequest_.RunJobRequest };
   RunJobResponse: { input: RunJobResponse_.RunJobResponseInput; output: RunJobResponse_.RunJobResponse };
   S3Target: { input: S3Target_.S3TargetInput; output: S3Target_.S3Target };

@@ -2,11 +2,12 @@ import { Command } from 'commander';
 import type { IngressNodeStatus } from '../../../proto/gen/tallship/v1/IngressNodeStatus.ts';
 import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import { formatRoute, parseRoute } from '../../../proto/model/routes/domain-name.ts';
+import { asJudged } from '../../../proto/model/routes/route-verdict.ts';
 import { matchRoute } from '../../../proto/model/routes/routes.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { getIngress } from '../../client/ingress.ts';
-import { withProblems } from '../../client/route-problems.ts';
 import type { Context } from '../../context.ts';
+import { withMissingVerdicts } from '../../legacy/route-verdicts.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
 import { shortId } from '../../output/units.ts';
@@ -17,6 +18,7 @@ import { expiryOf } from '../shared/urls.ts';
 
 export const routeListing: Listing<RouteStatus> = {
   id: formatRoute,
+  fields: { Verdict: (route) => asJudged(route).health },
   columns: [
     { title: 'DOMAIN', value: formatRoute },
     { title: 'SERVICE', value: ({ service, retained }) => (retained ? `${service} (old version)` : service) },
@@ -55,9 +57,10 @@ export function listCommand(context: Context): Command {
     .alias('list')
     .description('List domains with their service, health and certificate');
   return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags) => {
-    const { routes } = await getIngress(await context.control());
-    const problems = isForReading(flags) && routes.length > 0 ? await problemsIfKnown(context) : [];
-    const rows = withProblems(routes, problems).filter(matcherOf(routeListing, flags.filter ?? []));
+    const routes = await listRoutes(context);
+    const rows = (isForReading(flags) ? routes.map(asJudged) : routes).filter(
+      matcherOf(routeListing, flags.filter ?? []),
+    );
     await printList(context.io, routeListing, rows, flags);
   });
 }
@@ -75,13 +78,18 @@ export function inspectCommand(context: Context): Command {
     .description('Show the routes of domains as JSON')
     .argument('<domain...>', 'a host for all of its routes, or a URL with a path for the one that serves it');
   return withInspectFlags(command).action(async (references: string[], flags: InspectFlags) => {
-    const { routes } = await getIngress(await context.control());
+    const routes = await listRoutes(context);
     await printInspected(
       context,
       references.flatMap((reference) => findRoutes(routes, reference)),
       flags,
     );
   });
+}
+
+async function listRoutes(context: Context): Promise<readonly RouteStatus[]> {
+  const { routes } = await getIngress(await context.control());
+  return withMissingVerdicts(routes, () => problemsIfKnown(context));
 }
 
 function findRoutes(routes: readonly RouteStatus[], reference: string): RouteStatus[] {

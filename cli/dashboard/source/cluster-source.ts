@@ -1,14 +1,15 @@
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/health/telemetry.ts';
+import { asJudged } from '../../../proto/model/routes/route-verdict.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
-import { withProblems } from '../../client/route-problems.ts';
 import { readUsage } from '../../client/usage.ts';
 import { watchLive, type Live } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { explainTelemetryError } from '../../legacy/managers.ts';
+import { withMissingVerdicts } from '../../legacy/route-verdicts.ts';
 import type { Health, History, LogLine, Outage, Problem, ProblemList, Service, Snapshot } from '../api.ts';
 import type { TracedPath, TraceRequest, Usage, UsageQuery } from '../api.ts';
 import type { Query, Source, Tables } from '../routes.ts';
@@ -187,15 +188,16 @@ export class ClusterSource implements Source, Tables {
   }
 
   async domains(): Promise<Domain[]> {
-    const [ingress, list] = await Promise.all([
-      this.#control.service('Ingress').getIngress({}, callOptions).catch(ifTooOld),
+    const ingress = await this.#control.service('Ingress').getIngress({}, callOptions).catch(ifTooOld);
+    const routes = await withMissingVerdicts(ingress?.routes ?? [], async () => {
       // The page reads the list too, and says so if it cannot.
-      this.#control
+      const list = await this.#control
         .service('Notifications')
         .listProblems({}, callOptions)
-        .catch(() => undefined),
-    ]);
-    return withProblems(ingress?.routes ?? [], list?.problems ?? []).map(describeDomain);
+        .catch(() => undefined);
+      return list?.problems ?? [];
+    });
+    return routes.map(asJudged).map(describeDomain);
   }
 
   async floatingIps(): Promise<FloatingIp[]> {

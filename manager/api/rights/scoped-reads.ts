@@ -144,7 +144,11 @@ function narrowIngress(view: View, scope: CredentialScope, overview: IngressOver
     settings: Object.fromEntries(Object.entries(settings).filter(([key]) => publicSettings.has(key))),
     routes: routes
       .filter(({ stack }) => hasStack(scope, stack))
-      .map((route) => ({ ...route, error: conceal(view, scope, route.error ?? '') })),
+      .map((route) => ({
+        ...route,
+        error: conceal(view, scope, route.error ?? ''),
+        ...(route.verdict && { verdict: conceal(view, scope, route.verdict) }),
+      })),
     nodes: conceal(view, scope, nodes),
   };
 }

@@ -1,7 +1,8 @@
 import type { Input } from '../../../proto/base/index.ts';
 import type { IngressOverview } from '../../../proto/gen/tallship/v1/IngressOverview.ts';
-import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
+import { withVerdicts } from '../../../proto/model/routes/route-verdict.ts';
 import type { Implementation } from '../../../proto/rpc/index.ts';
 import type { DnsHook } from '../../certificates/index.ts';
 import {
@@ -26,8 +27,7 @@ export interface IngressOptions {
   readonly proxies: () => readonly IngressNodeState[];
   /** Announces the changes of `proxies`. */
   readonly proxyChanges?: () => Input | undefined;
-  /** The entries of the health list, acknowledged or not. */
-  readonly problems?: () => readonly OpenProblem[];
+  readonly healthList?: () => Pick<ListProblemsResponse, 'problems' | 'acknowledged'> | undefined;
 }
 
 export function createIngress({
@@ -36,9 +36,14 @@ export function createIngress({
   dnsHook,
   proxies,
   proxyChanges,
-  problems,
+  healthList,
 }: IngressOptions): Ingress {
-  const overview = (): IngressOverview => ingressOverview(store.view(), proxies(), Date.now(), problems?.());
+  const overview = (): IngressOverview => {
+    const { problems = [], acknowledged = [] } = healthList?.() ?? {};
+    const found = ingressOverview(store.view(), proxies(), Date.now(), [...problems, ...acknowledged]);
+    // An acknowledged entry does not make a working route seem faulty.
+    return { ...found, routes: withVerdicts(found.routes, problems) };
+  };
   return {
     GetIngress: async () => overview(),
     WatchIngress: (_, { signal }) => watchIngress(store, proxyChanges?.(), overview, signal),

@@ -365,11 +365,17 @@ test('ingress nodes prints the entry of a proxy whose port is blocked', async (t
   const { err } = await type('ingress nodes', 0, more);
   assert.ok(err.includes(title) && err.includes(`run: ${command}`), err);
   const listed = [entry('proxy-blocked')];
-  const { out } = await type('ingress ls', 0, { Ingress: createIngress({ ...options, problems: () => listed }) });
+  const { out } = await type('ingress ls', 0, {
+    Ingress: createIngress({ ...options, healthList: () => ({ problems: listed, acknowledged: [] }) }),
+  });
   assert.match(out, /degraded[^]*node\d: the proxy cannot be reached/);
   const status = decode('ProxyStatus', encode('ProxyStatus', { serving: true }));
   const proxies = cluster.agents.map((agent) => ({ nodeId: agent.nodeId, connected: true, current: true, status }));
-  const Ingress = createIngress({ ...options, proxies: () => proxies, problems: () => listed });
+  const Ingress = createIngress({
+    ...options,
+    proxies: () => proxies,
+    healthList: () => ({ problems: listed, acknowledged: [] }),
+  });
   const rows = (await type('ingress nodes', 0, { Ingress })).out.split('\n').filter((row) => row.includes('reached'));
   assert.match(rows.join('\n'), /^node2 .*serving +the proxy cannot be reached *$/);
   const everywhere = proxies.map((proxy) => ({ ...entry('proxy-blocked'), nodeIds: [proxy.nodeId] }));
@@ -546,7 +552,14 @@ test('stack status says that a domain is degraded while an ingress node is down'
   view = cluster.store.view();
   const { out } = await type('stack status s', 0, { Ingress });
   assert.match(out, /^web +1\/1 +degraded .*\n +shop.test is degraded: node\d: the node is down$/m);
-  assert.match((await type('stack status s -o json', 0, { Ingress })).out, /"health": ?"running"/);
+  const rows = JSON.parse((await type('stack status s -o json', 0, { Ingress })).out);
+  const { health, verdict } = rows.find(({ name }: { name: string }) => name === 'web');
+  assert.deepEqual([health, verdict.health], ['running', 'degraded']);
+  assert.match(verdict.cause, /is degraded: .*the node is down/);
+  assert.match(verdict.next, /^tsctl ingress inspect /);
+  const formatted = await type('stack status s --format {{.Health}}:{{.Verdict}}', 0, { Ingress });
+  assert.match(formatted.out, /^running:degraded$/m);
+  assert.match((await type('stack status s -o wide', 0, { Ingress })).out, /1\/1 +degraded/);
 });
 
 test('stack status says that the previous version runs after a release has crashed', async (t) => {

@@ -306,6 +306,18 @@ test('the methods hide the other stacks from any client', async (t) => {
     assert.doesNotMatch(shortfalls.join(), foreign);
   });
 
+  await t.test("in a route's verdict", async () => {
+    const entry = { kind: 'connections-failing', title: 'service blog_web refuses shop_web', serviceIds: [shop.id] };
+    const healthList = () => ({ problems: [decode('OpenProblem', encode('OpenProblem', entry))], acknowledged: [] });
+    const options = { store, openTunnel, proxies: () => [], dnsHook: { check: unused }, healthList };
+    const { Ingress } = await asHolder({ Ingress: createIngress(options) }, store, viewer);
+    const { routes = [] } = await Ingress.GetIngress({}, context);
+    assert.deepEqual(
+      routes.map(({ verdict }) => verdict?.error),
+      ['service (hidden) refuses shop_web; see `tsctl status`'],
+    );
+  });
+
   await t.test('in messages', () => {
     const text = 'stack blog (service blog_web, task blog_web.1.x) has blog.test and volume blog_data.';
     assert.equal(

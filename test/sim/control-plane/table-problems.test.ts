@@ -5,6 +5,7 @@ import { notificationsService } from '../../../manager/api/health/notifications.
 import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { backupItem } from '../../../proto/model/backups/backups.ts';
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
@@ -133,7 +134,11 @@ test('no table seems healthy while the list has a problem for it', async (t) => 
   assert.match(out, /^restarts.test +web +degraded .*it restarts/m);
   assert.match(out, /^valid.test +web +healthy/m);
   assert.match(out, /^other.test +web +healthy/m);
-  assert.doesNotMatch((await cli.tsctl('ingress ls -o json')).out, /degraded/);
+  const listed: RouteStatus[] = JSON.parse((await cli.tsctl('ingress ls -o json')).out);
+  assert.deepEqual(
+    listed.map(({ health, verdict }) => `${health}:${verdict?.health}`),
+    ['healthy:down', 'healthy:healthy', 'healthy:degraded', 'healthy:healthy'],
+  );
 });
 
 test('stack status shows a frozen store once another service fails for it', async (t) => {

@@ -4,6 +4,7 @@ import type { DeploymentStatus } from '../../../../proto/gen/tallship/v1/Deploym
 import type { OpenProblem } from '../../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { formatRoute } from '../../../../proto/model/routes/domain-name.ts';
 import { isJob, isUpToDate, type Service, type Task } from '../../../../proto/model/index.ts';
+import { isDomainDown } from '../../../../proto/model/routes/route-verdict.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
 import { awaitsPredecessor, slotFaults } from '../../../../proto/model/health/slot-fault.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
@@ -11,7 +12,6 @@ import { desiredCount } from '../../../../proto/model/services/task-counts.ts';
 import { isActive, isServing, slotOf } from '../../../../proto/model/services/task-status.ts';
 import { expandPorts, formatPorts } from '../../../../proto/model/network/port-range.ts';
 import { phaseOf } from '../../../../proto/model/stacks/deployment.ts';
-import { isDomainDown } from '../../../client/route-problems.ts';
 import { urlOf } from '../../shared/urls.ts';
 import { shortName } from '../select.ts';
 import { entryOf, hasPausedUpdate, isOfTasks } from './service-entry.ts';

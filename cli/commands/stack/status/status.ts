@@ -7,7 +7,7 @@ import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
 import { readEvidence } from '../../shared/log-evidence.ts';
-import { isOfRepository, noteEntries, noteListed, readList } from '../../shared/problems.ts';
+import { isForReading, isOfRepository, noteEntries, noteListed, readList } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../../output/list.ts';
@@ -21,13 +21,18 @@ import { listRevisions } from '../revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from '../select.ts';
 import { entriesBelow } from './service-entry.ts';
 import { readRoutes } from './service-routes.ts';
+import type { Condition } from './service-state.ts';
 import { missingServices, statusOf, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
 const shownMax = 3;
 
-const listing: Listing<ServiceStatus> = {
+/** `verdict` is what the table shows. Released programs read the row's other fields, which ignore the state of the routes. */
+type JudgedStatus = ServiceStatus & { readonly verdict: Condition };
+
+const listing: Listing<JudgedStatus> = {
   id: ({ name }) => name,
+  fields: { Verdict: ({ verdict }) => verdict.health },
   columns: [
     { title: 'SERVICE', value: ({ name }) => name },
     { title: 'REPLICAS', value: ({ running, desired }) => `${running}/${desired}` },
@@ -64,7 +69,6 @@ export function statusCommand(context: Context): Command {
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
-      const isForReading = (flags.output ?? flags.format ?? flags.quiet) === undefined;
       const [tasks, inventory, nodes, revisions, known, previews, routes] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
@@ -72,7 +76,7 @@ export function statusCommand(context: Context): Command {
         listRevisions(context, stack),
         readList(context, stack),
         listPreviews(context),
-        readRoutes(context, isForReading ? services : []),
+        readRoutes(context, services),
       ]);
       const { problems, risks, notes, pending = [], acknowledged = [] } = known;
       const last = revisions?.at(-1);
@@ -94,24 +98,29 @@ export function statusCommand(context: Context): Command {
       const data = (inventory?.data ?? []).map(({ fact: _fact, ...row }) => row);
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);
-      const evidence = await readEvidence(context, isForReading ? problems : []);
+      const evidence = await readEvidence(context, isForReading(flags) ? problems : []);
       const shownIds = new Set<string>();
       const rows = services.map((service) => {
         const own = presentTasks(service, byService.get(service.id) ?? [], (id) => view.nodes.get(id));
-        const { row, entry } = statusOf(service, own, view);
+        const { row: judged, entry } = statusOf(service, own, view);
+        const row = isForReading(flags) ? judged : statusOf(service, own, { ...view, routes: [] }).row;
         if (entry !== undefined) shownIds.add(entry.id);
         const isPortListed = [...(row.problems ?? []), ...(row.risks ?? [])].some(({ kind }) => kind === 'port-closed');
         const port = isPortListed ? undefined : ports.get(service.id);
         const lines = evidence.get(entry?.id ?? '') ?? [];
-        const texts = [
-          row.cause,
-          isForReading && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
-          port && !isStatedIn(row.cause, port) && port.text,
-          ...lines.map((line) => `log: ${line}`),
-        ];
-        return { ...row, cause: texts.filter(Boolean).join('; ') };
+        const causeOf = ({ cause }: Condition): string => {
+          const texts = [
+            cause,
+            isForReading(flags) && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
+            port && !isStatedIn(cause, port) && port.text,
+            ...lines.map((line) => `log: ${line}`),
+          ];
+          return texts.filter(Boolean).join('; ');
+        };
+        return { ...row, cause: causeOf(row), verdict: conditionOf({ ...judged, cause: causeOf(judged) }) };
       });
-      const all = [...rows, ...missingServices(latest, services, view)].map((row) => ({
+      const missing = missingServices(latest, services, view).map((row) => ({ ...row, verdict: conditionOf(row) }));
+      const all = [...rows, ...missing].map((row) => ({
         ...row,
         ...(inventory && { data: data.filter((one) => one.service === row.service) }),
       }));
@@ -131,6 +140,10 @@ export function statusCommand(context: Context): Command {
   );
 }
 
+function conditionOf({ health, cause, next, wait }: Condition): Condition {
+  return { health, cause, next, ...(wait !== undefined && { wait }) };
+}
+
 /** Explains why a row counts more replicas than its entry in the list: the row counts those that run, and the list those that are ready. */
 function readyText({ running, desired }: ServiceStatus, ready: number): string {
   if (ready >= running) return '';
@@ -141,7 +154,7 @@ function isTable({ output = 'table', format = 'table' }: ListFlags): boolean {
   return format === 'table' && ['table', 'wide'].includes(output);
 }
 
-async function printStatus(io: Io, rows: readonly ServiceStatus[], flags: ListFlags): Promise<void> {
+async function printStatus(io: Io, rows: readonly JudgedStatus[], flags: ListFlags): Promise<void> {
   const { format, quiet, output = 'table' } = flags;
   const hasDetails = format !== undefined || rows.some(({ cause }) => cause !== '');
   const hasWait = rows.some(({ wait }) => wait !== undefined);

@@ -3,6 +3,7 @@
 
 import type { CertificateStatusInput as _tallship_v1_CertificateStatusInput, CertificateStatus as _tallship_v1_CertificateStatus } from '../../tallship/v1/CertificateStatus.ts';
 import type { RouteFaultKindInput as _tallship_v1_RouteFaultKindInput, RouteFaultKind as _tallship_v1_RouteFaultKind } from '../../tallship/v1/RouteFaultKind.ts';
+import type { RouteVerdictInput as _tallship_v1_RouteVerdictInput, RouteVerdict as _tallship_v1_RouteVerdict } from '../../tallship/v1/RouteVerdict.ts';
 
 export interface RouteStatusInput {
   'host'?: (string);
@@ -49,6 +50,10 @@ export interface RouteStatusInput {
    * The kind of fault that `error` describes. It is absent for `ROUTE_FAULT_OTHER`.
    */
   'errorKind'?: (_tallship_v1_RouteFaultKindInput);
+  /**
+   * What tables show. `health` and `error` describe only the proxies and the tasks, and this adds the problems of `tsctl status`.
+   */
+  'verdict'?: (_tallship_v1_RouteVerdictInput);
 }
 
 export interface RouteStatus {
@@ -96,4 +101,8 @@ export interface RouteStatus {
    * The kind of fault that `error` describes. It is absent for `ROUTE_FAULT_OTHER`.
    */
   'errorKind'?: (_tallship_v1_RouteFaultKind);
+  /**
+   * What tables show. `health` and `error` describe only the proxies and the tasks, and this adds the problems of `tsctl status`.
+   */
+  'verdict'?: (_tallship_v1_RouteVerdict);
 }
