@@ -1,5 +1,6 @@
 /** Carries out a decision of `plan.ts`, by passing each kind of step to its subject. */
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import { storeStackBaselines, withFailedRelease } from '../orchestrator/index.ts';
 import { sinceVersion5 } from '../store/index.ts';
 import type { Decision } from './plan.ts';
 import { awaitsOldTasks } from './services/release.ts';
@@ -19,6 +20,7 @@ export function applyDecision(draft: DeploymentDraft, decision: Exclude<Decision
       return draft.next();
     case 'noteRoutes':
       if (decision.disproved !== undefined) draft.writer.disprove(draft.tx, decision.disproved, routesUnproven);
+      storeStackBaselines(draft.tx, decision.baselines);
       return draft.set({ workingRoutes: decision.routes });
     case 'pass':
       if (decision.hasRouteDown) draft.set({ hasRouteDown: true });
@@ -28,6 +30,12 @@ export function applyDecision(draft: DeploymentDraft, decision: Exclude<Decision
       return draft.next();
     case 'requestProbes':
       return draft.set({ probeRequestId: decision.id });
+    case 'setFailedRelease': {
+      const service = draft.tx.get('SERVICE', decision.serviceId);
+      if (service !== undefined)
+        draft.tx.update('SERVICE', withFailedRelease(service, decision.release, decision.failed));
+      return;
+    }
     case 'explainWait':
       return draft.setStatus({ progress: [decision.line] });
     case 'skipOptional':
@@ -39,7 +47,7 @@ export function applyDecision(draft: DeploymentDraft, decision: Exclude<Decision
       draft.set(sinceVersion5(draft.tx.view, { blamedServices: [...(decision.names ?? [])] }));
       if (decision.isLate)
         draft.set(sinceVersion5(draft.tx.view, { hadMoreSteps: draft.deployment.steps.some(changesStack) }));
-      if (!decision.hasOldRouteDown) setRejected(draft, decision.brokenIds ?? [], true);
+      if (!decision.hasOldRouteDown) setRejected(draft, decision.brokenIds ?? decision.rejectedIds ?? [], true);
       for (const id of decision.brokenIds ?? []) followFailureAction(draft, id, decision.error);
       for (const id of decision.crashedIds ?? []) failCompletedUpdate(draft, id, decision.error);
       if (decision.hasOldRouteDown) draft.set({ hasRouteDown: true });

@@ -1,13 +1,12 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Deployment } from '../../proto/model/index.ts';
-import type { Stable } from '../../proto/model/services/wait-rule.ts';
 import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
 import type { RequestHistory } from '../routes/index.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { applyDecision } from './apply.ts';
 import { DeploymentDraft } from './draft.ts';
-import { deadlineOf, decide, errorOf, type Decision } from './plan.ts';
+import { deadlineOf, decide, errorOf, type Decision, type Moment } from './plan.ts';
 import { RevisionVerifier } from './waits/revision-verifier.ts';
 import type { StackWriter } from './writer.ts';
 
@@ -17,7 +16,7 @@ export interface DeployerOptions {
   readonly log: Log;
   readonly writer: StackWriter;
   readonly proxies?: Proxies;
-  /** The visitors' requests, which show whether a new service fails its first visitors. */
+  /** The visitors' requests, by which a stack's release and a new service are judged. */
   readonly requests: RequestHistory;
 }
 
@@ -53,7 +52,7 @@ export function startDeployer(options: DeployerOptions): Running {
 class Deployer {
   readonly #options: DeployerOptions;
   readonly #leaderSinceMs: number;
-  readonly #stable = new Map<string, Stable>();
+  readonly #waits = new Map<string, Pick<Moment, 'stable' | 'routesUpAtMs'>>();
   readonly #wake: () => void;
   /** The subscriptions to the proxies' reports. There are none unless a deployment waits for a report. */
   #subscriptions: (() => void)[] = [];
@@ -72,7 +71,7 @@ class Deployer {
       .view()
       .lookup('DEPLOYMENT', 'running')
       .filter(({ steps }) => !jobActions.has(steps[0]?.action ?? ''));
-    for (const id of this.#stable.keys()) if (!running.some((one) => one.id === id)) this.#stable.delete(id);
+    for (const id of this.#waits.keys()) if (!running.some((one) => one.id === id)) this.#waits.delete(id);
     this.ignoreReports();
     if (running.length === 0) return undefined;
     const waitMs = this.#notBeforeMs - clock.now();
@@ -101,13 +100,20 @@ class Deployer {
     const moment = {
       nowMs: clock.now(),
       leaderSinceMs: this.#leaderSinceMs,
-      stable: this.#stable.get(id),
+      stable: undefined,
+      ...this.#waits.get(id),
       proxies: () => liveProxies(store.view(), proxies),
       requests: this.#options.requests,
     };
     const decision = decide(store.view(), deployment, moment);
     if (decision.type === 'wait') {
-      this.#stable.set(id, decision.stable);
+      const { stable, routesUpAtMs = moment.routesUpAtMs, flushUntilMs } = decision;
+      this.#waits.set(id, { stable, routesUpAtMs });
+      if (flushUntilMs !== undefined)
+        moment.requests.flush(
+          moment.proxies().map(({ nodeId }) => nodeId),
+          flushUntilMs,
+        );
       if (decision.awaitsReport) this.#followReports();
       return decision.untilMs;
     }

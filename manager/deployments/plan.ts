@@ -19,12 +19,14 @@ import {
 import { isAutomaticRollback, isRelease, isRollback, kindOf } from '../../proto/model/stacks/deployment.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
-import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
+import type { StackBaselines } from '../orchestrator/index.ts';
+import { awaitsVerdict, hasReported, recoveryMs, type RequestHistory } from '../routes/index.ts';
 import { describeJobWait, type View } from '../store/index.ts';
 import { predatesRestore } from './data/replaced.ts';
-import { assessFirstRequests, type Requests } from './routes/first-requests.ts';
+import { assessFirstRequests } from './routes/first-requests.ts';
 import { awaitsProbeRequest, frontServicesOf, nextProbeRequestId } from './routes/probes.ts';
 import { disprovedRevision, hasOldRouteDown, routesBefore, routesDown, successorDeadline } from './routes/routes.ts';
+import { stackBaselinesBefore, watchDomains, type DomainWatch, type RecordChange } from './routes/requests.ts';
 import { awaitsOldTasks } from './services/release.ts';
 import { assessCrashes } from './waits/crashes.ts';
 import { awaitedJob } from './waits/job-wait.ts';
@@ -38,16 +40,20 @@ const leaderGraceMs = 30_000;
 const probeWaitMs = 10_000;
 /** How long a wait step waits for a route before it says why, so that a release that starts promptly gets no such line. */
 const explainAfterMs = 3000;
+/** How often a wait for requests notices what only the passing of time decides, such as a proxy that has gone silent. */
+const requestPollMs = 1000;
 
 export interface Moment {
   readonly nowMs: number;
   readonly leaderSinceMs: number;
   /** It is kept only in the leader's memory. */
   readonly stable: Stable | undefined;
+  /** When the routes that the deployment had found down worked again, or Infinity while they are down. It is also kept only in memory. */
+  readonly routesUpAtMs?: number | undefined;
   /** Returns the state of the ingress proxies on the nodes that are not down. */
   readonly proxies: () => readonly IngressNodeState[];
   /** The visitors' requests that the proxies have reported to this leader. */
-  readonly requests?: Requests;
+  readonly requests?: RequestHistory;
 }
 
 export type Decision =
@@ -57,9 +63,18 @@ export type Decision =
       readonly stable: Stable;
       /** Whether a proxy's report can end the wait. Reports do not pass through the store. */
       readonly awaitsReport?: boolean;
+      /** The proxies that have not reported the requests up to this time are asked for an early report. */
+      readonly flushUntilMs?: number;
+      readonly routesUpAtMs?: number;
     }
   | { readonly type: 'perform'; readonly step: DeploymentStep }
-  | { readonly type: 'noteRoutes'; readonly routes: RouteNames; readonly disproved: string | undefined }
+  | {
+      readonly type: 'noteRoutes';
+      readonly routes: RouteNames;
+      readonly baselines: StackBaselines;
+      readonly disproved: string | undefined;
+    }
+  | ({ readonly type: 'setFailedRelease' } & RecordChange)
   | {
       readonly type: 'pass';
       readonly warnings: readonly string[];
@@ -83,6 +98,8 @@ export type Decision =
       readonly isUnchanged?: boolean;
       /** The changed services whose update has completed, but whose routes are down. */
       readonly brokenIds?: readonly string[];
+      /** The changed services of a release that the requests have rejected. Any of them may be at fault, so none follows its `failure_action`. */
+      readonly rejectedIds?: readonly string[];
       /** The services whose tasks have crashed, except those that are meant to exit. */
       readonly crashedIds?: readonly string[];
       /** Whether the routes that fail the deploy were down before it, so that a rollback would not repair them. */
@@ -142,13 +159,13 @@ function waitForJob(deployment: Deployment, job: Task, { nowMs, leaderSinceMs }:
 
 /**
  * Decides to record which routes work before the deployment changes anything. A new leader first waits briefly, because it knows nothing
- * about the routes until a proxy reports. So does a deployment that has asked for new probes.
+ * about the routes until a proxy reports, or about past requests until it has read them. So does a deployment that has asked for new probes.
  */
 function noteRoutes(
   view: View,
   deployment: Deployment,
   routes: RouteNames,
-  { nowMs, leaderSinceMs, proxies }: Moment,
+  { nowMs, leaderSinceMs, proxies, requests }: Moment,
 ): Decision {
   const live = proxies();
   const { status, steps, stepStartedAtMs } = deployment;
@@ -157,12 +174,14 @@ function noteRoutes(
   if (requestId !== undefined) return { type: 'requestProbes', id: requestId };
   const tasks = fronts.flatMap(({ id }) => view.tasksOfService(id));
   const isProbing = awaitsProbeRequest(view, deployment, live) || awaitsVerdict(tasks, live);
+  const baselines = requests ? stackBaselinesBefore(view, deployment, requests, nowMs) : new Map();
   const untilMs = Math.max(
+    baselines.size > 0 && requests?.isLoading ? leaderSinceMs + probeWaitMs : 0,
     live.length === 0 || live.some(hasReported) ? 0 : leaderSinceMs + probeWaitMs,
     isProbing ? stepStartedAtMs + probeWaitMs : 0,
   );
   if (nowMs < untilMs) return { type: 'wait', untilMs, stable: { key: '', sinceMs: nowMs }, awaitsReport: true };
-  return { type: 'noteRoutes', routes, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
+  return { type: 'noteRoutes', routes, baselines, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
 }
 
 /** When the current step times out. */
@@ -247,7 +266,7 @@ function failureCodeOf(step: DeploymentStep): 'timeout' | 'failedPrecondition' {
   return isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
 }
 
-/** Decides on a wait step whose tasks have converged. What remains are the routes, and the first requests to a new service. */
+/** Decides on a wait step whose tasks have converged. What remains are the routes, and the visitors' requests. */
 function decideConverged(
   view: View,
   deployment: Deployment,
@@ -272,10 +291,7 @@ function decideConverged(
     return awaitReport(untilMs + recoveryMs);
   // With `--rollback-on-failure`, every route that is in service has to work once all services are started. Without the flag, a script
   // may deploy an app that works only after a later step.
-  const isStrict =
-    deployment.options.rollbackOnFailure &&
-    !isRollback(deployment) &&
-    !deployment.steps.some(({ action }) => action === 'STEP_APPLY' || action === 'STEP_START');
+  const isStrict = deployment.options.rollbackOnFailure && isFullyDeployed(deployment);
   const blamed = down?.filter(({ isBlamed }) => isBlamed) ?? [];
   const broken = isStrict && blamed.length === 0 ? (down ?? []).filter(({ isInService }) => isInService) : blamed;
   if (broken.length > 0) {
@@ -283,8 +299,9 @@ function decideConverged(
     const startEndsMs = isReported ? broken.map(({ startedAtMs }) => startedAtMs) : [];
     const limitMs = Math.min(stable.sinceMs + recoveryMs, deadlineMs, ...startEndsMs);
     const quietUntilMs = Math.min(limitMs, untilMs + explainAfterMs);
-    if (nowMs < quietUntilMs) return awaitReport(quietUntilMs);
-    if (nowMs < limitMs) return explainWait(deployment, culprits) ?? awaitReport(limitMs);
+    const wait = { type: 'wait', stable, awaitsReport: true, routesUpAtMs: Infinity } as const;
+    if (nowMs < quietUntilMs) return { ...wait, untilMs: quietUntilMs };
+    if (nowMs < limitMs) return explainWait(deployment, culprits) ?? { ...wait, untilMs: limitMs };
     const decision = giveUp(deployment, culprits, failureCodeOf(step), progress);
     const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
     const isOld = blamed.length === 0 && (brokenIds.length === 0 || hasOldRouteDown(view, deployment.status.stack));
@@ -292,6 +309,18 @@ function decideConverged(
       ? { ...decision, brokenIds: [...new Set(brokenIds)], hasOldRouteDown: isOld }
       : decision;
   }
+  const routesUpAtMs = Math.min(moment.routesUpAtMs ?? 0, nowMs);
+  const watches =
+    verifiesSpecs(deployment, step) && isFullyDeployed(deployment) && moment.requests !== undefined
+      ? watchDomains(view, deployment, all, {
+          ...moment,
+          requests: moment.requests,
+          doneAtMs: stable.sinceMs,
+          routesUpAtMs,
+        })
+      : [];
+  const onRequests = decideOnRequests(deployment, watches, progress, { stable, convergedAtMs: untilMs, nowMs });
+  if (onRequests !== undefined) return onRequests.type === 'wait' ? { ...onRequests, routesUpAtMs } : onRequests;
   const isLastVerification = deployment.steps.findLast((one) => verifiesSpecs(deployment, one)) === step;
   const first =
     isLastVerification && !isRollback(deployment) && moment.requests !== undefined
@@ -308,10 +337,53 @@ function decideConverged(
       ...unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
       ...(verifiesSpecs(deployment, step) ? updateWarnings(view, deployment) : []),
       ...(first?.warnings ?? []),
+      ...(isLastVerification ? watches.flatMap(({ warnings }) => warnings) : []),
       // After a deploy, the client lists the routes that are down.
       ...(isRollback(deployment) ? (down ?? []) : []).map(({ assessment }) => assessment.problem),
     ],
   };
+}
+
+/** Whether a deploy has written and started all its services. Until then, a new service may be working with an old one that it does not fit. */
+function isFullyDeployed(deployment: Deployment): boolean {
+  const isPending = ({ action }: DeploymentStep): boolean => action === 'STEP_APPLY' || action === 'STEP_START';
+  return !isRollback(deployment) && !deployment.steps.some(isPending);
+}
+
+/** Decides what the requests to the stack's domains call for. Undefined once all of them have accepted the release. */
+function decideOnRequests(
+  { status }: Deployment,
+  watches: readonly DomainWatch[],
+  progress: readonly WaitProgress[],
+  { stable, convergedAtMs, nowMs }: { readonly stable: Stable; readonly convergedAtMs: number; readonly nowMs: number },
+): Decision | undefined {
+  const record = watches.find((one) => one.record)?.record;
+  if (record !== undefined) return { type: 'setFailedRelease', ...record };
+  const failed = watches.find(({ watch }) => watch.state === 'failed');
+  if (failed !== undefined) {
+    const fault = { kind: 'requests-failed', params: { detail: failed.summary } };
+    return {
+      type: 'fail',
+      error: { ...errorOf('failedPrecondition', failed.summary), fault },
+      progress,
+      names: failed.changed.map(({ spec }) => spec.name),
+      rejectedIds: failed.changed.map(({ id }) => id),
+    };
+  }
+  const waits = watches.flatMap(({ watch, summary }) => (watch.state === 'waiting' ? { ...watch, summary } : []));
+  if (waits.length === 0) return undefined;
+  const line = {
+    name: routeWaitName,
+    summary: waits.map(({ summary }) => summary).join('; '),
+    detail: '',
+    warning: '',
+  };
+  if (nowMs >= convergedAtMs + explainAfterMs && !isEqual(status.progress, [line]))
+    return { type: 'explainWait', line };
+  const [endsMs, pollAtMs] = [waits.map(({ untilMs }) => untilMs), nowMs + requestPollMs];
+  const untilMs = Math.min(pollAtMs, ...endsMs.filter((atMs) => atMs > nowMs));
+  const flushUntilMs = Math.max(0, ...endsMs.filter((atMs) => atMs <= nowMs));
+  return { type: 'wait', untilMs, stable, awaitsReport: true, flushUntilMs };
 }
 
 /** Decides to store the progress line that names the awaited routes or crashes, unless it is stored. Clients cannot work it out from the tasks. */

@@ -1,6 +1,7 @@
 import type { HookRole } from '../../proto/model/services/pre-start.ts';
 import type { FailedRelease } from '../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { StackBaseline } from '../../proto/gen/tallship/v1/StackBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 
@@ -66,6 +67,8 @@ export type Action =
     }
   /** Stores that visitors' requests have rejected a release. Without `failed`, removes that record. */
   | { readonly type: 'setFailedRelease'; readonly release: string; readonly failed?: FailedRelease }
+  /** Stores how the domains of the service's stack work before an update that no deployment has caused. */
+  | { readonly type: 'setStackBaselines'; readonly baselines: ReadonlyMap<string, StackBaseline> }
   /** Rolls the service back to its previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }
   /** Drops the settings that the service retains from earlier specs, except those that are waiting for a deploy. */

@@ -26,6 +26,7 @@ import {
 import type { Action, StartAction } from './action.ts';
 import { withProgress } from './verdicts/baseline.ts';
 import { withFailedRelease } from './verdicts/failed-releases.ts';
+import { storeStackBaselines } from './verdicts/stack-baseline.ts';
 import { protectionLostBy } from './updates/lost-protection.ts';
 import { retainSettings } from './updates/retention.ts';
 import { findRollbackConflict } from './updates/rollback-conflict.ts';
@@ -110,6 +111,9 @@ export function applyAction(
     case 'setFailedRelease':
       tx.update('SERVICE', withFailedRelease(expectSameSpec(tx, planned), action.release, action.failed));
       return;
+    case 'setStackBaselines':
+      expectSameSpec(tx, planned);
+      return storeStackBaselines(tx, action.baselines);
     case 'rollBack':
       rollBack(tx, planned, action.update, nowMs, restoreVolumes);
       return failGroup(tx, planned, action.update, nowMs, restoreVolumes);

@@ -19,12 +19,23 @@ export { crashPeriodMsMax } from './restart.ts';
 export { startTaskDateRepair } from './task-dates.ts';
 export { protectionLostBy } from './updates/lost-protection.ts';
 export { versionsOf, visitsPerMs } from './verdicts/baseline.ts';
-export { compare, type Comparison } from './verdicts/comparison.ts';
+export { compare, type Comparison, type ComparisonBasis } from './verdicts/comparison.ts';
 export {
+  findRecord,
   goesBetter,
+  isSameEvidence,
   outgrowsRecord,
   recordOf,
   rejectedReleaseWarnings,
   releaseOf,
+  stackRecordOf,
   withFailedRelease,
 } from './verdicts/failed-releases.ts';
+export type { Watch } from './verdicts/request-watch.ts';
+export {
+  newStackBaselines,
+  stackChangeOf,
+  storeStackBaselines,
+  type StackBaselines,
+} from './verdicts/stack-baseline.ts';
+export { watchStackRelease } from './verdicts/stack-watch.ts';

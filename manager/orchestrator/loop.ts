@@ -27,6 +27,7 @@ import { OutageFacts } from './outages/outage-facts.ts';
 import { planService } from './plan.ts';
 import { Room, type RoomRules } from './updates/room.ts';
 import { preparationOf } from './updates/succession.ts';
+import { planStackBaselines } from './verdicts/stack-baseline.ts';
 import { Turns } from './member-turns.ts';
 import { isAssigned, isGood } from './slot.ts';
 
@@ -180,6 +181,7 @@ function planAll(
       },
       nowMs,
     );
+    if (!isDeploying) planStackBaselines(view, service, requests, nowMs, plan);
     const throttleMs = Math.floor(tasks.length / tasksPlannedPerMs);
     const slowMs = Math.min(slowThrottle.factor * (clock.now() - nowMs), slowThrottle.msMax);
     if (throttleMs > 0) services.throttle(id, nowMs + Math.max(throttleMs, slowMs));

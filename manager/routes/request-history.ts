@@ -21,6 +21,8 @@ export interface StatsSource {
 
 /** One proxy's report about a service. */
 export interface Report extends Pick<RequestStats, 'latencies' | 'tasks'> {
+  /** The report has the requests from `fromMs` to `atMs`. */
+  readonly fromMs: number;
   readonly atMs: number;
   /** The requests that any task or the proxy itself has answered. */
   readonly counts: RequestCounts;
@@ -60,7 +62,7 @@ const staleMs = 3 * reportPeriodMs;
  */
 export class RequestHistory {
   readonly startedAtMs: number;
-  /** Announces each report that has requests or is awaited. */
+  /** Announces each report that has requests or is awaited, and the end of `isLoading`. */
   readonly changes = new Notifier();
   /** Whether the stored reports are still being read. */
   isLoading = false;
@@ -94,6 +96,7 @@ export class RequestHistory {
 
   observe({ requests, nodeId = '' }: Pick<NodeReport, 'requests'> & Partial<Pick<NodeReport, 'nodeId'>>): void {
     const atMs = this.#clock.now();
+    const fromMs = Math.max(this.#reportedAtMs.get(nodeId) ?? -Infinity, atMs - reportPeriodMs);
     const isAwaited = this.#flushing.delete(nodeId);
     this.#reportedAtMs.set(nodeId, atMs);
     const own = new Map(requests.flatMap(({ serviceId, open }) => (open ? [[serviceId, open] as const] : [])));
@@ -104,6 +107,7 @@ export class RequestHistory {
       if (history === undefined) continue;
       const { serviceId, latencies, tasks } = stats;
       history.reports.push({
+        fromMs,
         atMs,
         counts: countRequests(stats),
         open: this.openRequests(serviceId),
@@ -179,6 +183,7 @@ export class RequestHistory {
       // Go on without the stored reports, which need the event bus. The new reports build up a past of their own.
     } finally {
       this.isLoading = false;
+      this.changes.notify();
     }
   }
 
@@ -238,14 +243,14 @@ export class RequestHistory {
   }
 }
 
-/** Adds up the requests to the tasks that `selects` accepts, which also gets the time of the report. */
+/** Adds up the requests to the tasks that `selects` accepts, which also gets the times of the report. */
 export function countOfTasks(
   reports: readonly Report[],
-  selects: (taskId: string, atMs: number) => boolean,
+  selects: (taskId: string, atMs: number, fromMs: number) => boolean,
 ): RequestCounts {
   let sum = noRequests;
-  for (const { atMs, tasks } of reports)
-    for (const [id, counts] of Object.entries(tasks)) if (selects(id, atMs)) sum = addTwoCounts(sum, counts);
+  for (const { atMs, fromMs, tasks } of reports)
+    for (const [id, counts] of Object.entries(tasks)) if (selects(id, atMs, fromMs)) sum = addTwoCounts(sum, counts);
   return sum;
 }
 

@@ -446,6 +446,7 @@ import type * as SnapshotRecord_ from './tallship/v1/SnapshotRecord.ts';
 import type * as SnapshotRequest_ from './tallship/v1/SnapshotRequest.ts';
 import type * as Stack_ from './tallship/v1/Stack.ts';
 import type * as StackBackupRequest_ from './tallship/v1/StackBackupRequest.ts';
+import type * as StackBaseline_ from './tallship/v1/StackBaseline.ts';
 import type * as StackChange_ from './tallship/v1/StackChange.ts';
 import type * as StackHistory_ from './tallship/v1/StackHistory.ts';
 import type * as StackImport_ from './tallship/v1/StackImport.ts';
@@ -978,6 +979,7 @@ export interface MessageTypes {
   SnapshotRequest: { input: SnapshotRequest_.SnapshotRequestInput; output: SnapshotRequest_.SnapshotRequest };
   Stack: { input: Stack_.StackInput; output: Stack_.Stack };
   StackBackupRequest: { input: StackBackupRequest_.StackBackupRequestInput; output: StackBackupRequest_.StackBackupRequest };
+  StackBaseline: { input: StackBaseline_.StackBaselineInput; output: StackBaseline_.StackBaseline };
   StackChange: { input: StackChange_.StackChangeInput; output: StackChange_.StackChange };
   StackHistory: { input: StackHistory_.StackHistoryInput; output: StackHistory_.StackHistory };
   StackImport: { input: StackImport_.StackImportInput; output: StackImport_.StackImport };

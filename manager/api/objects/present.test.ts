@@ -5,12 +5,15 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import { present, withoutStorage } from './present.ts';
 
-test("clients do not see a service's failed releases", () => {
+test("clients do not see a service's failed releases, or the digests of its stack", () => {
   const failedReleases = { releases: [{ release: 'digest', atMs: 1 }] };
-  const stored = decode('Service', encode('Service', { id: 'web', failedReleases }));
+  const stored = decode(
+    'Service',
+    encode('Service', { id: 'web', failedReleases, stackBaseline: { serviceReleases: ['digest'] } }),
+  );
   const { service } = present('SERVICE', stored, {} as RaftStatus);
   assert.equal(stored.failedReleases?.releases.length, 1);
-  assert.deepEqual([service?.id, service?.failedReleases], ['web', undefined]);
+  assert.deepEqual([service?.id, service?.failedReleases, service?.stackBaseline], ['web', undefined, undefined]);
 });
 
 test('clients see the former IDs of a node, but not its inventory', () => {

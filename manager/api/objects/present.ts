@@ -38,7 +38,7 @@ function strip(
         previousSpec === undefined
           ? {}
           : { previousSpec: { ...previousSpec, task: withoutCredentials(previousSpec.task) } };
-      const hidden = { options: undefined, failedReleases: undefined };
+      const hidden = { options: undefined, failedReleases: undefined, stackBaseline: undefined };
       return { ...object, ...hidden, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
     }
     case 'NODE':

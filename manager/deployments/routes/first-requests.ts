@@ -13,7 +13,7 @@ import { countOfTasks, type RequestHistory } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import type { Assessment } from '../waits/progress.ts';
 
-export type Requests = Pick<RequestHistory, 'reports'>;
+type Requests = Pick<RequestHistory, 'reports'>;
 
 /** The time in which every proxy sends two reports, with a margin for their delivery. */
 const twoReportsMs = 2 * reportPeriodMs + 1000;

@@ -29,6 +29,7 @@ export function withFault<Failed extends FailedWait>(view: View, deployment: Dep
 /** The fault of the task that the error names, or else that of the first blamed service which has one. */
 function faultOfWait(view: View, { error, names = [], brokenIds }: FailedWait): Fault {
   const { code, message: detail, taskId } = error;
+  if (error.fault?.kind === 'requests-failed') return { kind: 'requests-failed', params: { detail } };
   if (brokenIds !== undefined) return { kind: 'route-down', params: { detail } };
   const task = view.get('TASK', taskId);
   const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);

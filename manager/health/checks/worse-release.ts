@@ -1,4 +1,4 @@
-/** Goes on comparing a service's release with the previous one after the update has completed. */
+/** Goes on comparing the requests to a domain after a release was accepted: that of its own service, or that of its stack. */
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
@@ -9,16 +9,20 @@ import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { judge, raisesDoubt, type Sample } from '../../../proto/model/health/verdict.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   compare,
+  findRecord,
   goesBetter,
   outgrowsRecord,
-  recordOf,
   releaseOf,
+  stackChangeOf,
   versionsOf,
   visitsPerMs,
   withFailedRelease,
   type Comparison,
+  type ComparisonBasis,
 } from '../../orchestrator/index.ts';
 import { countOfRelease, detailMs, pastMs, recoveryMs, type RequestHistory } from '../../routes/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
@@ -30,6 +34,14 @@ import { allServices, serviceRemoved } from './services.ts';
 const comparedMs = detailMs;
 /** An entry ends as soon as the requests of this last period pass. */
 const latestMs = 60_000;
+
+interface Release {
+  /** See `FailedRelease.release`. */
+  readonly release: string;
+  readonly changed: readonly Service[];
+  readonly baseline: ComparisonBasis['baseline'];
+  readonly switchedAtMs: number;
+}
 
 /** The requests to a release since its update, beside those to its predecessor. */
 interface Requests {
@@ -50,50 +62,84 @@ export function releaseWorse(history: RequestHistory): Check {
     affected: ({ kind, object }) => (kind === 'SERVICE' ? [object.id] : []),
     affectedByStats: (view, { report: { requests } }, nowMs) =>
       requests.flatMap(({ serviceId }) =>
-        ageMsOf(view.get('SERVICE', serviceId), nowMs) < comparedMs ? serviceId : [],
+        releasesOf(view, view.get('SERVICE', serviceId), nowMs, comparedMs).length > 0 ? serviceId : [],
       ),
     judge(view, id, { nowMs, isOpen }) {
       const service = view.get('SERVICE', id);
       if (service === undefined) return serviceRemoved;
       if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return unknown;
-      if (ageMsOf(service, nowMs) >= (isOpen ? pastMs : comparedMs))
-        return { state: 'ok', cause: 'that release is no longer compared' };
-      const requests = requestsOf(view, service, history, nowMs);
-      const found = requests && findWorse(service, requests, { nowMs, isOpen });
-      const failed = recordOf(service);
+      const releases = releasesOf(view, service, nowMs, isOpen ? pastMs : comparedMs);
+      if (releases.length === 0) return { state: 'ok', cause: 'that release is no longer compared' };
       const expiresAtMs = nowMs + reportPeriodMs;
-      if (found !== undefined) {
-        const isUnrecorded = outgrowsRecord(service, found.evidence) && clusterVersion(view) >= 6;
-        const record = isUnrecorded && { record: (tx: Transaction) => setRecord(tx, service, found.evidence) };
-        return { state: 'failing', description: describe(view, service, found.cause), expiresAtMs, ...record };
+      const judged = releases.map((one) => {
+        const [requests, failed] = [requestsOf(view, service, one, history, nowMs), findRecord(service, one.release)];
+        // Of two releases, an open entry is about the one that has a record.
+        const isListed = isOpen && (releases.length === 1 || failed !== undefined);
+        return { ...one, requests, failed, found: findWorse(service, requests, { nowMs, isOpen: isListed }) };
+      });
+      for (const { found, failed, release, changed } of judged) {
+        if (found === undefined) continue;
+        const isUnrecorded = outgrowsRecord(failed, found.evidence) && clusterVersion(view) >= 6;
+        const record = isUnrecorded && { record: (tx: Transaction) => setRecord(tx, id, release, found.evidence) };
+        return { state: 'failing', description: describe(view, service, changed, found.cause), expiresAtMs, ...record };
       }
       if (history.isLoading) return { ...unknown, expiresAtMs };
       // The entry also ends when the visitors leave, which says nothing in the release's favour.
-      const isRefuted = failed !== undefined && requests !== undefined && hasRecovered(failed, requests, nowMs);
-      const record = isRefuted && { record: (tx: Transaction) => setRecord(tx, service, undefined) };
+      const refuted = judged.find(({ failed, requests }) => failed && hasRecovered(failed, requests, nowMs));
+      const record = refuted && { record: (tx: Transaction) => setRecord(tx, id, refuted.release, undefined) };
       return { state: 'ok', cause: 'its requests go as well as before', ...record };
     },
   };
 }
 
-/** How long ago the service's update completed, or Infinity if its release has no predecessor to compare with. */
-function ageMsOf(service: Service | undefined, nowMs: number): number {
-  if (service?.lastBaseline === undefined || service.stopped || domainOf(service) === undefined) return Infinity;
-  const { update, lastBaseline } = service;
+/** The releases that a service's requests judge, if they began to serve within `ageMsMax`. The likelier cause comes first. */
+function releasesOf(view: View, service: Service | undefined, nowMs: number, ageMsMax: number): Release[] {
+  if (service === undefined || service.stopped || domainOf(service) === undefined) return [];
+  const [own, ofStack] = [ownReleaseOf(service), stackReleaseOf(view, service, nowMs)];
+  const isOwnLatest = ofStack?.changed.some(({ id }) => id === service.id) === true;
+  return (isOwnLatest ? [own, ofStack] : [ofStack, own]).flatMap((one) =>
+    one !== undefined && Math.abs(nowMs - one.switchedAtMs) < ageMsMax ? one : [],
+  );
+}
+
+function ownReleaseOf(service: Service): Release | undefined {
+  const { releases: [baseline] = [], switchedAtMs = 0 } = { ...service.lastBaseline };
   // A change that replaces no task, such as one of labels, resets the update's state and leaves the release as it is.
-  const isCompared = update.state === 'UPDATE_COMPLETED' || update.state === 'UPDATE_NONE';
-  return isCompared ? Math.abs(nowMs - lastBaseline.switchedAtMs) : Infinity;
+  if (baseline === undefined || !['UPDATE_COMPLETED', 'UPDATE_NONE'].includes(service.update.state)) return undefined;
+  return { release: releaseOf(service.spec), changed: [service], baseline, switchedAtMs };
+}
+
+function stackReleaseOf(view: View, service: Service, nowMs: number): Release | undefined {
+  const change = stackChangeOf(view, service, nowMs);
+  if (change === undefined || change.baseline.outage !== undefined) return undefined;
+  const switchedAtMs = Math.max(...change.changed.map((one) => acceptedAtMsOf(view, one)));
+  return switchedAtMs <= nowMs ? { ...change, switchedAtMs } : undefined;
+}
+
+/** When a service's release was accepted, and its restarts were over. Infinity if it has failed, which has an entry of its own, or is under way. */
+function acceptedAtMsOf(view: View, { spec, specVersion, update, createdAtMs }: Service): number {
+  const writer = view
+    .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
+    .findLast((one) => isRelease(one) && specVersion > one.startVersion && specVersion <= one.version);
+  if (writer !== undefined) return phaseOf(writer) === 'PHASE_SUCCEEDED' ? writer.updatedAtMs : Infinity;
+  if (update.state !== 'UPDATE_COMPLETED' && update.state !== 'UPDATE_NONE') return Infinity;
+  // Unlike a deploy, an update does not wait until the stack's domains work, so the service may still be starting.
+  return Math.max(createdAtMs, update.completedAtMs) + recoveryMs;
 }
 
 function requestsOf(
   view: View,
-  { id, spec, lastBaseline }: Service,
+  { id, spec }: Service,
+  { baseline, switchedAtMs, changed }: Release,
   history: RequestHistory,
   nowMs: number,
-): Requests | undefined {
-  const { releases: [baseline] = [], switchedAtMs = 0 } = { ...lastBaseline };
-  if (baseline === undefined) return undefined;
-  const [buckets, versions] = [history.buckets(id), versionsOf(spec.task, view.tasksOfService(id))];
+): Requests {
+  // A task's version tells its own releases apart. Only the time does that for the services behind it.
+  const sinceMs = changed.every((one) => one.id === id) ? -Infinity : switchedAtMs;
+  const [buckets, versions] = [
+    history.buckets(id).filter(({ atMs }) => atMs >= sinceMs),
+    versionsOf(spec.task, view.tasksOfService(id)),
+  ];
   const count = (fromMs: number, untilMs = Infinity): RequestCounts =>
     countOfRelease(
       buckets.filter(({ atMs }) => atMs >= fromMs && atMs < untilMs),
@@ -154,23 +200,28 @@ function hasRecovered(
 }
 
 /** Stores the evidence against the release that was judged, even if it has been replaced since. Without evidence, removes its record. */
-function setRecord(tx: Transaction, { id, spec }: Service, evidence: RequestEvidence | undefined): void {
-  const [service, release] = [tx.get('SERVICE', id), releaseOf(spec)];
+function setRecord(tx: Transaction, id: string, release: string, evidence: RequestEvidence | undefined): void {
+  const service = tx.get('SERVICE', id);
   if (service === undefined) return;
-  const atMs = recordOf({ ...service, spec })?.atMs ?? tx.nowMs;
+  const atMs = findRecord(service, release)?.atMs ?? tx.nowMs;
   tx.update('SERVICE', withFailedRelease(service, release, evidence && { release, atMs, evidence }));
 }
 
-function describe(view: View, service: Service, cause: string): Description {
+function describe(view: View, front: Service, changed: readonly Service[], finding: string): Description {
+  // The remedy needs a service that the release has updated, and not one that it has created or run as a job.
+  const service = changed.find(({ update }) => update.state === 'UPDATE_COMPLETED') ?? changed[0] ?? front;
   const { id, spec } = service;
+  const names = changed.map((one) => one.spec.name).join(', ');
+  const cause = changed.length === 1 && id === front.id ? finding : `at ${front.spec.name}, ${finding}`;
+  const serviceIds = [...new Set([id, front.id, ...changed.map((one) => one.id)])];
   const entry = {
     object: spec.name,
-    title: `the new release of service ${spec.name} is worse`,
+    title: `the new release of ${changed.length === 1 ? 'service' : 'services'} ${names} is worse`,
     cause,
     remedy: logsRemedy(spec.name),
-    serviceIds: [id],
+    serviceIds,
     logSource: id,
-    needs: [need('tasks', id)],
+    needs: serviceIds.map((one) => need('tasks', one)),
   };
   return withStep(entry, { kind: 'requests-failed', params: { detail: cause } }, { view, service });
 }

@@ -22,16 +22,23 @@ const presentMs = 120_000;
 /** A release without a working route is down if at least `share` of the requests have failed in the last `periodMs`. */
 const down = { periodMs: 30_000, share: 0.5 };
 
+/** Requests that take the place of a service's past up to `untilMs`. */
+export interface KnownPast {
+  readonly untilMs: number;
+  readonly requests: RequestCounts;
+}
+
 /** The requests to the last accepted release. That is the one in `previousSpec`, which a spec whose update has failed never becomes. */
 export function requestsOfPrevious(
   { id, previousSpec, specVersion }: Service,
   tasks: readonly Task[],
   history: RequestHistory,
   nowMs: number,
+  past: KnownPast = { untilMs: -Infinity, requests: noRequests },
 ): Requests {
   const buckets = history.buckets(id);
   const versions = previousSpec && versionsOf(previousSpec.task, tasks);
-  const requests = latestRequests(buckets, versions, nowMs);
+  const requests = latestRequests(buckets, versions, nowMs, past);
   const perMs = visitsPerMs(buckets, nowMs - presentMs, nowMs);
   const others = tasks.filter(({ specVersion }) => versions?.has(specVersion) === false);
   return {
@@ -101,10 +108,12 @@ function latestRequests(
   buckets: readonly Bucket[],
   versions: ReadonlySet<number> | undefined,
   nowMs: number,
+  past: KnownPast,
 ): RequestCounts {
-  const periods = Map.groupBy(buckets, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
+  const later = buckets.filter(({ atMs }) => atMs >= past.untilMs);
+  const periods = Map.groupBy(later, ({ atMs }) => agesMs.findLastIndex((ageMs) => nowMs - atMs >= ageMs));
   return poolSinceChange(
-    agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)),
+    [...agesMs.map((_, at) => countOfRelease(periods.get(at) ?? [], versions)), past.requests],
     Object.values(measures),
   );
 }

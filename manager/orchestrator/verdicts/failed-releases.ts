@@ -1,5 +1,5 @@
 /** Remembers the releases that visitors' requests have rejected, so that none passes a later update for lack of visitors. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -7,6 +7,7 @@ import { auxiliaryAlpha, describeEvidence, type Measure } from '../../../proto/m
 import { judge, type Sample } from '../../../proto/model/health/verdict.ts';
 import { optionsOf, type Service } from '../../../proto/model/index.ts';
 import { runtimePart } from '../../../proto/model/services/up-to-date.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 import type { Plan } from '../action.ts';
 
@@ -19,21 +20,47 @@ export function failedReleaseOf(service: Service): FailedRelease | undefined {
 }
 
 /** The record of the release in the service's spec, even if the last change has kept that release. */
-export function recordOf({ spec, failedReleases }: Service): FailedRelease | undefined {
-  if (failedReleases === undefined) return undefined;
-  const release = releaseOf(spec);
-  return failedReleases.releases.find((one) => one.release === release);
+export function recordOf(service: Service): FailedRelease | undefined {
+  return service.failedReleases && findRecord(service, releaseOf(service.spec));
+}
+
+/** `release` is the digest of the service, or that of its stack. */
+export function findRecord({ failedReleases }: Service, release: string): FailedRelease | undefined {
+  return failedReleases?.releases.find((one) => one.release === release);
+}
+
+/** The record of a stack that has these specs, and the service that keeps it because its visitors' requests have rejected them. */
+export function stackRecordOf(
+  view: View,
+  stack: string,
+  specs: () => readonly ServiceSpec[],
+): (FailedRelease & { readonly service: string }) | undefined {
+  const keepers = view.lookup('SERVICE', 'stack', stack).filter(({ failedReleases }) => failedReleases !== undefined);
+  if (keepers.length === 0) return undefined;
+  const release = stackReleaseOf(specs());
+  return keepers.flatMap((one) => {
+    const failed = findRecord(one, release);
+    return failed ? { ...failed, service: one.spec.name } : [];
+  })[0];
 }
 
 /** The warnings for services that start a rejected release, or try it again after a pause, when they are given these specs. */
 export function rejectedReleaseWarnings(before: View, after: View, specs: readonly ServiceSpec[]): string[] {
-  return specs.flatMap(({ name }) => {
+  const stacks = new Set(specs.flatMap((spec) => stackOf(spec) ?? []));
+  const ofStacks = [...stacks].flatMap((stack) => {
+    const specsIn = (view: View): ServiceSpec[] => releasedServices(view, stack).map(({ spec }) => spec);
+    const failed = stackRecordOf(after, stack, () => specsIn(after));
+    if (failed === undefined || stackReleaseOf(specsIn(before)) === failed.release) return [];
+    return `stack ${stack}: this release has failed before: ${describeEvidence(failed.evidence)}`;
+  });
+  const ofServices = specs.flatMap(({ name }) => {
     const [old, service] = [before.byName('SERVICE', name), after.byName('SERVICE', name)];
     const failed = service && recordOf(service);
     if (failed === undefined || old === undefined) return [];
     if (releaseOf(old.spec) === failed.release && old.update.state !== 'UPDATE_PAUSED') return [];
     return `service ${name}: this release has failed before: ${describeEvidence(failed.evidence)}`;
   });
+  return [...ofServices, ...ofStacks];
 }
 
 /** Whether the rule finds the requests that have failed a release worse than its new ones. */
@@ -50,12 +77,11 @@ export function planFailedRelease(service: Service, evidence: RequestEvidence, n
 }
 
 /** Whether evidence that is still growing is worth a write: it is the first, or has twice the requests of the stored one. */
-export function outgrowsRecord(service: Service, { candidate }: RequestEvidence): boolean {
-  const failed = recordOf(service);
+export function outgrowsRecord(failed: FailedRelease | undefined, { candidate }: RequestEvidence): boolean {
   return failed === undefined || candidate.requests >= 2 * Math.max(1, failed.evidence.candidate.requests);
 }
 
-function isSameEvidence(a: RequestEvidence, b: RequestEvidence): boolean {
+export function isSameEvidence(a: RequestEvidence, b: RequestEvidence): boolean {
   return describeEvidence(a) === describeEvidence(b);
 }
 
@@ -84,7 +110,27 @@ export function newReleaseOf({ spec, previousSpec }: Service): string | undefine
 export function releaseOf(spec: ServiceSpec): string {
   const domain = { ...optionsOf(spec).domain, canary: undefined, accessLog: undefined };
   const text = JSON.stringify([runtimePart({ ...spec.task, forceUpdate: 0 }), domain], withSortedKeys);
-  return createHash('sha256').update(text).digest('hex');
+  return hash('sha256', text);
+}
+
+/** The services that make up a stack's release. */
+export function releasedServices(view: View, stack: string): Service[] {
+  return view.lookup('SERVICE', 'stack', stack).filter(({ removing, spec }) => !removing && isReleased(spec));
+}
+
+/** A scheduled job does not run when it is deployed. */
+function isReleased(spec: ServiceSpec): boolean {
+  return optionsOf(spec).schedule === undefined;
+}
+
+/** A short digest of a service's name and release. Each domain of a stack stores one for every service. */
+export function namedReleaseOf(spec: ServiceSpec): string {
+  return hash('sha256', `${spec.name} ${releaseOf(spec)}`).slice(0, 16);
+}
+
+/** The requests do not show which of several changed services is at fault, so they reject only the stack's release as a whole. */
+export function stackReleaseOf(specs: readonly ServiceSpec[]): string {
+  return hash('sha256', specs.filter(isReleased).map(namedReleaseOf).toSorted().join());
 }
 
 function withSortedKeys(_key: string, value: unknown): unknown {

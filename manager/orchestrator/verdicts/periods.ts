@@ -37,12 +37,14 @@ export interface Periods {
 
 export function periodsOf(reports: readonly Report[], middleMs: number, releases: Releases): Periods {
   const { update, tasks, isDirty, startEndOf } = releases;
-  // A report covers the period before it. The first one about a task that is older than the update has requests from before that.
-  const firstMsOf = ({ status }: Task): number =>
-    update.startedAtMs + (status.goodSinceMs < update.startedAtMs ? reportPeriodMs : 0);
+  // The first report about a task that is older than the update has requests from before the update.
+  const older = new Set(tasks.flatMap(({ id, status }) => (status.goodSinceMs < update.startedAtMs ? id : [])));
   const count = (some: readonly Task[], sinceMsOf: (task: Task) => number): Period['next'] => {
-    const sinceMs = new Map(some.map((task) => [task.id, Math.max(firstMsOf(task), sinceMsOf(task))]));
-    return countOfTasks(reports, (id, atMs) => atMs >= (sinceMs.get(id) ?? Infinity));
+    const sinceMs = new Map(some.map((task) => [task.id, sinceMsOf(task)]));
+    return countOfTasks(
+      reports,
+      (id, atMs, fromMs) => atMs >= (sinceMs.get(id) ?? Infinity) && (fromMs >= update.startedAtMs || !older.has(id)),
+    );
   };
   const next = tasks.filter((task) => !isDirty(task) && task.status.goodSinceMs > 0);
   const old = tasks.filter((task) => isDirty(task) && !isOfFailedRelease(task, releases));

@@ -23,8 +23,8 @@ import { baselineOf, outageRequests, requestsOfPrevious } from './baseline.ts';
 import type { IsDirty } from '../updates/dirty.ts';
 import { currentUpdate, type RegressionCheck } from '../updates/rollout.ts';
 import { isGood, type Slot } from '../slot.ts';
-import { outgrowsRecord, planAcceptance, planFailedRelease } from './failed-releases.ts';
-import { watchRequests, type Watch } from './request-watch.ts';
+import { failedReleaseOf, outgrowsRecord, recordOf, planAcceptance, planFailedRelease } from './failed-releases.ts';
+import { earlierEvidence, watchRequests, type Watch } from './request-watch.ts';
 
 export interface WatchOptions {
   /** See `releaseWatchMsOf`. */
@@ -117,13 +117,18 @@ export function regressionCheck(slots: readonly Slot[], context: RegressionConte
   const judged =
     standard === undefined || requests === undefined || watchMs === 0
       ? undefined
-      : watchRequests({ ...watched, baseline: standard, requests });
+      : watchRequests({
+          ...watched,
+          baseline: standard,
+          requests,
+          earlier: earlierEvidence(failedReleaseOf(service), startedAtMs, requests),
+        });
   const watch: Watch = judged ?? { state: 'accepted', warnings: [] };
   // The evidence of a final failure is stored as it is reported, because a later try cites it.
   const isFinal =
     watch.state === 'failed' && tasks.some((task) => isGood(task) && !isDirty(task) && nowMs >= startEndOf(task));
   if (judged?.state === 'accepted') planAcceptance(service, plan);
-  else if (isStored && watch.evidence !== undefined && (isFinal || outgrowsRecord(service, watch.evidence)))
+  else if (isStored && watch.evidence !== undefined && (isFinal || outgrowsRecord(recordOf(service), watch.evidence)))
     planFailedRelease(service, watch.evidence, nowMs, plan);
   const verdictOn = (task: Task): ReturnType<RegressionCheck> => {
     if (watch.state === 'accepted') return undefined;

@@ -9,6 +9,7 @@
  * A release that has failed before is the exception. It waits even without visitors, and fails again unless it has clearly done better.
  */
 import { tsctl } from '../../../proto/base/text/command-line.ts';
+import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
 import type { RequestEvidence } from '../../../proto/gen/tallship/v1/RequestEvidence.ts';
 import {
   countVisits,
@@ -26,12 +27,15 @@ import { isGood } from '../slot.ts';
 import { usualVisitsPerMs } from './baseline.ts';
 import { compare, type Period, type ComparisonBasis } from './comparison.ts';
 import { periodsOf, type Periods, type Releases } from './periods.ts';
-import { failedReleaseOf, goesBetter } from './failed-releases.ts';
+import { goesBetter } from './failed-releases.ts';
 import { adviseOnLogs, warningsOf } from './warnings.ts';
 
 export interface WatchContext extends Releases {
+  /** The service that has the domain. */
   readonly service: Service;
   readonly requests: RequestHistory;
+  /** See `earlierEvidence`. */
+  readonly earlier: RequestEvidence | undefined;
   /** The nodes that run a proxy. */
   readonly proxyIds: readonly string[];
   /** See `releaseWatchMsOf`. */
@@ -75,7 +79,7 @@ const recentMs = 30_000;
 const confirmationAlpha = auxiliaryAlpha / Object.keys(measures).length;
 
 export function watchRequests(context: WatchContext): Watch {
-  const { service, baseline, update, requests, nowMs } = context;
+  const { service, baseline, update, requests, earlier, nowMs } = context;
   const reports = requests.reports(service.id, update.startedAtMs);
   const sinceMs = countedSinceMs(context);
   const periods = periodsOf(reports, (sinceMs + nowMs) / 2, context);
@@ -89,7 +93,6 @@ export function watchRequests(context: WatchContext): Watch {
   if (failure !== undefined) return { state: 'failed', cause: causeOf(failure, context), evidence: failure.evidence };
 
   const doubt = unpassed.find(({ state }) => state === 'doubtful');
-  const earlier = earlierEvidence(context);
   const repeated = earlier && unrefutedFinding(earlier, unpassed, periods, basis);
   const watchMs = earlier === undefined ? context.watchMs : extendWatch(context.watchMs);
   // A canary's trial is a wait of its own, and uses up none of the time, because the canary may get hardly any requests.
@@ -135,9 +138,12 @@ function findingOf(
 }
 
 /** The requests that have failed the release, if they are not among those that are counted now: they are from another update or another leader. */
-function earlierEvidence({ service, update, requests }: WatchContext): RequestEvidence | undefined {
-  const failed = failedReleaseOf(service);
-  return failed && failed.atMs < Math.max(update.startedAtMs, requests.startedAtMs) ? failed.evidence : undefined;
+export function earlierEvidence(
+  failed: FailedRelease | undefined,
+  startedAtMs: number,
+  requests: RequestHistory,
+): RequestEvidence | undefined {
+  return failed && failed.atMs < Math.max(startedAtMs, requests.startedAtMs) ? failed.evidence : undefined;
 }
 
 /** An earlier failure stands until its measure passes, or the rule finds the requests that caused it worse than the new ones. */

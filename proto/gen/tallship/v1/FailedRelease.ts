@@ -6,7 +6,7 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface FailedReleaseInput {
   /**
-   * A digest of the release's containers and routes.
+   * A digest of the release's containers and routes: those of the service, or those of its whole stack.
    */
   'release'?: (string);
   'atMs'?: (number | string | Long);
@@ -15,7 +15,7 @@ export interface FailedReleaseInput {
 
 export interface FailedRelease {
   /**
-   * A digest of the release's containers and routes.
+   * A digest of the release's containers and routes: those of the service, or those of its whole stack.
    */
   'release': (string);
   'atMs': (number);

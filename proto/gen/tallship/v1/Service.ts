@@ -13,6 +13,7 @@ import type { ReleaseBaselineInput as _tallship_v1_ReleaseBaselineInput, Release
 import type { LastBaselineInput as _tallship_v1_LastBaselineInput, LastBaseline as _tallship_v1_LastBaseline } from '../../tallship/v1/LastBaseline.ts';
 import type { StackImportInput as _tallship_v1_StackImportInput, StackImport as _tallship_v1_StackImport } from '../../tallship/v1/StackImport.ts';
 import type { FailedReleasesInput as _tallship_v1_FailedReleasesInput, FailedReleases as _tallship_v1_FailedReleases } from '../../tallship/v1/FailedReleases.ts';
+import type { StackBaselineInput as _tallship_v1_StackBaselineInput, StackBaseline as _tallship_v1_StackBaseline } from '../../tallship/v1/StackBaseline.ts';
 import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -86,6 +87,10 @@ export interface ServiceInput {
    * A release stays here until an update accepts it. The control API leaves this field out, because its digests cover secret values.
    */
   'failedReleases'?: (_tallship_v1_FailedReleasesInput);
+  /**
+   * Set for a service with a domain, if its stack has other services. The control API leaves it out, for the same reason.
+   */
+  'stackBaseline'?: (_tallship_v1_StackBaselineInput);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
@@ -188,6 +193,10 @@ export interface Service {
    * A release stays here until an update accepts it. The control API leaves this field out, because its digests cover secret values.
    */
   'failedReleases'?: (_tallship_v1_FailedReleases);
+  /**
+   * Set for a service with a domain, if its stack has other services. The control API leaves it out, for the same reason.
+   */
+  'stackBaseline'?: (_tallship_v1_StackBaseline);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
