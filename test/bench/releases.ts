@@ -3,13 +3,16 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { releaseWatchMsDefault, extendedWatchMs } from '../../proto/model/services/release-watch.ts';
-import { badCases, defaults, goodCases, type Case } from './releases/cases.ts';
+import { badCases, badCasesBehind, defaults, goodCases, goodCasesBehind, type Case } from './releases/cases.ts';
 import { loadPlanner, project, unpack, type Planner } from './releases/planner.ts';
-import { runTrial, type Result } from './releases/trial.ts';
+import { runTrial, type Result, type Settings } from './releases/trial.ts';
 import { quantile } from './samples.ts';
 
-/** `brief` is a new cluster's setting. The other two have the setting of an upgraded one, and so the peer's time limits. */
-export const parts: readonly string[] = ['good', 'bad', 'brief'];
+/**
+ * `good` and `bad` have the setting of an upgraded cluster, and so the peer's time limits. `brief` has a new cluster's. `behind` has both,
+ * for an app behind the project's own proxy, which no peer judges.
+ */
+export const parts: readonly string[] = ['good', 'bad', 'behind', 'brief'];
 /** `trials` is the number for each row, `peer` a commit or `none`, and `only` a part of the rows' names. */
 export const options: readonly string[] = ['trials', 'seed', 'peer', 'only'];
 
@@ -18,7 +21,7 @@ const baseline = '0bbc13b6';
 interface Side {
   readonly name: string;
   readonly planner: Planner;
-  readonly settings?: object;
+  readonly settings?: Settings;
 }
 
 export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
@@ -27,7 +30,8 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
   try {
     const peer = given.get('peer') ?? baseline;
     const planner = await loadPlanner(project);
-    const sides: Side[] = [{ name: 'Tallship', planner, settings: { watch: { watchMs: extendedWatchMs } } }];
+    const own = { name: 'Tallship', planner, settings: { watch: { watchMs: extendedWatchMs } } };
+    const sides: Side[] = [own];
     if (peer !== 'none') {
       unpack(peer, directory);
       sides.push({ name: peer, planner: await loadPlanner(directory) });
@@ -42,8 +46,13 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
     };
     if (isSelected('good')) show('good', goodCases, sides);
     if (isSelected('bad')) show('bad', badCases, sides);
-    if (!isSelected('brief')) return;
     const brief = { name: 'brief watch', planner, settings: { watch: { watchMs: releaseWatchMsDefault } } };
+    if (isSelected('behind')) {
+      console.log("behind the project's own proxy:");
+      show('good', goodCasesBehind, [own, brief]);
+      show('bad', badCasesBehind, [own, brief]);
+    }
+    if (!isSelected('brief')) return;
     show('bad', badCases, [brief]);
     console.log('the mean time of a good update with the brief watch, as a ratio to the time without visitors');
     console.table(measureDelay(brief, seeds));

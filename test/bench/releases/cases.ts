@@ -37,6 +37,8 @@ export interface Case {
   /** Clients that always have a poll open, whatever the visitors do. */
   readonly pollers?: { readonly count: number } & Omit<LongRequests, 'share'>;
   readonly hasCanary?: boolean;
+  /** Whether the domain leads to the project's own proxy, which the deploy leaves unchanged. */
+  readonly isBehind?: boolean;
   /** Each trial takes one of these values, or of `defaults`. */
   readonly perMinute?: readonly number[];
   readonly replicas?: readonly number[];
@@ -117,3 +119,21 @@ export const badCases: readonly Case[] = [
   { name: 'a canary with 30% errors', next: { errors: 0.3 }, hasCanary: true },
   { name: 'a canary with 3% errors', next: { errors: 0.03 }, hasCanary: true, ...busy },
 ];
+
+/** An app without a health check is ready before it listens, and its own proxy answers 502 until then. */
+const restart = (forMs: number): Behaviour => ({ start: { errors: 1, forMs } });
+
+/** The same releases behind a project's own proxy, and further ones. A canary needs a domain. */
+function behind(cases: readonly Case[], more: readonly Case[]): Case[] {
+  return [...cases.filter(({ hasCanary }) => !hasCanary), ...more].map((one) => ({ ...one, isBehind: true }));
+}
+
+export const goodCasesBehind: readonly Case[] = behind(goodCases, [
+  { name: 'each restart gives 502 for 3 s', next: restart(3000) },
+  { name: 'each restart gives 502 for 15 s', next: restart(15_000) },
+]);
+
+export const badCasesBehind: readonly Case[] = behind(badCases, [
+  { name: '33% errors after 502 for 3 s', next: { errors: 0.33, ...restart(3000) } },
+  { name: '33% errors after 502 for 15 s', next: { errors: 0.33, ...restart(15_000) } },
+]);

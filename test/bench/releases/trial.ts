@@ -3,6 +3,10 @@ import type { Action } from '../../../manager/orchestrator/action.ts';
 import { OutageFacts } from '../../../manager/orchestrator/outages/outage-facts.ts';
 import type { ServiceSnapshot } from '../../../manager/orchestrator/plan.ts';
 import { Room } from '../../../manager/orchestrator/updates/room.ts';
+import { requestsOfPrevious } from '../../../manager/orchestrator/verdicts/baseline.ts';
+import { watchStackRelease } from '../../../manager/orchestrator/verdicts/stack-watch.ts';
+import type { RequestHistory } from '../../../manager/routes/index.ts';
+import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import { withFailedRelease } from '../../../manager/orchestrator/verdicts/failed-releases.ts';
 import { getsAddressesWithout } from '../../../manager/allocator/index.ts';
 import { fitsBeside } from '../../../manager/scheduler/index.ts';
@@ -46,9 +50,9 @@ const blankTask = decode(
   encode('Task', { serviceId, nodeId: node.id, desiredState: 'RUNNING', status: {} }),
 ) as Task;
 
-function serviceOf(replicas: number, hasCanary: boolean): Service {
+function serviceOf(replicas: number, { hasCanary, isBehind }: Pick<Case, 'hasCanary' | 'isBehind'>): Service {
   const canary = { 'tallship.domain.canary': '30%', 'tallship.domain.canary.duration': '1m' };
-  const labels = { 'tallship.domain': route, 'tallship.domain.port': '80', ...(hasCanary && canary) };
+  const labels = isBehind ? {} : { 'tallship.domain': route, 'tallship.domain.port': '80', ...(hasCanary && canary) };
   const update = { parallelism: 1, order: 'START_FIRST' } as const;
   const specOf = (image: string): ServiceSpecInput => {
     return { name: serviceId, labels, replicas, update, task: { container: { image } } };
@@ -60,8 +64,22 @@ function serviceOf(replicas: number, hasCanary: boolean): Service {
   return { ...service, options: optionsOf(service) };
 }
 
-/** `settings` are added to each snapshot that is planned. */
-export function runTrial(planner: Planner, one: Case, seed: number, settings: object = {}): Result {
+/** The project's own proxy, whose one task stays. */
+const front = serviceOf(1, {});
+const frontTask: Task = {
+  ...blankTask,
+  id: 'front',
+  spec: front.spec.task,
+  specVersion: front.specVersion,
+  status: { ...blankTask.status, state: 'RUNNING', healthy: true, goodSinceMs: 1 },
+};
+
+/** What is added to each snapshot that is planned. */
+export interface Settings {
+  readonly watch?: { readonly watchMs: number };
+}
+
+export function runTrial(planner: Planner, one: Case, seed: number, settings: Settings = {}): Result {
   const random = createRandom(seed);
   const pick = (key: keyof typeof defaults): number => {
     const values = one[key] ?? defaults[key];
@@ -71,13 +89,13 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   const phaseMs = stepMs * Math.floor((random() * reportPeriodMs) / stepMs);
   const traffic = new Traffic(one, random, { perMinute, deployMs });
   let nowMs = ageMs === 0 ? deployMs : deployMs - phaseMs - ageMs;
-  const site = new Site(serviceOf(replicas, one.hasCanary === true), nowMs);
+  const site = new Site(serviceOf(replicas, one), nowMs);
   const listeners: ((report: NodeReport) => void)[] = [];
   let isFlushing = false;
   const requests = new planner.History(
     { ...systemClock, now: () => nowMs },
     { subscribe: (listener) => (listeners.push(listener), () => undefined), flush: () => void (isFlushing = true) },
-    { view: () => ({ get: (kind, id) => (kind === 'TASK' ? site.tasks.get(id) : site.service) }) },
+    { view: () => ({ get: (kind, id) => (kind === 'TASK' ? (site.tasks.get(id) ?? frontTask) : site.service) }) },
   );
   const agent = planner.UnansweredRequests && new planner.UnansweredRequests();
   let reportedAtMs = nowMs;
@@ -99,8 +117,29 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
   const common = { findNode: () => node, nodes: () => [node], historyMax: 5, outage, proxies: () => proxies };
   const plan = (): readonly Action[] => {
     const state = { service: site.service, tasks: [...site.tasks.values()], requests, storesBaseline: true };
-    const snapshot: ServiceSnapshot = { ...common, room, copiesOf: () => [], ...state, ...settings };
+    const snapshot: ServiceSnapshot = { ...common, room, copiesOf: () => [], ...state, ...(settings as object) };
     return planner.planService(snapshot, nowMs).actions;
+  };
+  const counts =
+    one.isBehind &&
+    requests &&
+    requestsOfPrevious({ ...front, previousSpec: front.spec }, [frontTask], requests, nowMs);
+  /** Does what a deploy does after its updates. */
+  const watchStack = (baseline: ReleaseBaseline, history: RequestHistory): Result => {
+    const [doneAtMs, routesUpAtMs] = [nowMs, site.probesPassAtMs(one)];
+    const behind = [{ service: site.service, tasks: [...site.tasks.values()] }];
+    const times = { startedAtMs: deployMs, doneAtMs, routesUpAtMs, watchMs: settings.watch?.watchMs ?? 0 };
+    const watched = { service: front, tasks: [frontTask], baseline, behind, requests: history, proxyIds: [node.id] };
+    for (;;) {
+      const watch =
+        nowMs < routesUpAtMs
+          ? ({ state: 'waiting', untilMs: routesUpAtMs } as const)
+          : watchStackRelease({ ...watched, ...times, failed: undefined, nowMs });
+      if (watch?.state !== 'waiting')
+        return { hasFailed: watch?.state === 'failed', tookMs: nowMs - deployMs, text: '' };
+      if (nowMs >= watch.untilMs) sendReport();
+      else advance(Math.min(watch.untilMs, reportedAtMs + reportPeriodMs) - nowMs);
+    }
   };
   // Plan after each report, task change and monitor period. The leader also polls each second, which would only cost time here.
   const nextMs = (): number => {
@@ -113,6 +152,8 @@ export function runTrial(planner: Planner, one: Case, seed: number, settings: ob
       const actions = plan();
       for (const action of actions) site.apply(action, nowMs);
       const { state, message, warning } = site.service.update;
+      if (state === 'UPDATE_COMPLETED' && counts)
+        return watchStack({ workingRoutes: [], answeredRoutes: [], ...counts }, requests);
       if (state !== 'UPDATING')
         return { hasFailed: state !== 'UPDATE_COMPLETED', tookMs: nowMs - deployMs, text: warning ?? message };
       isDue = actions.length > 0 || isFlushing;
@@ -137,14 +178,27 @@ class Site {
     this.changedAtMs = deployMs;
   }
 
-  servers({ old = {}, next = {} }: Case): Server[] {
+  servers({ old = {}, next = {}, isBehind }: Case): Server[] {
     const serving = [...this.tasks.values()].filter((task) => task.status.healthy && task.desiredState === 'RUNNING');
     const weights = serverWeights(serving);
     const sum = weights.values().reduce((total, weight) => total + weight, 0);
     return serving.map(({ id, specVersion, status }) => {
       const behaviour = specVersion === 1 ? old : next;
-      return { id, behaviour, sinceMs: status.goodSinceMs, weight: (weights.get(id) ?? 0) / sum };
+      return {
+        id: isBehind ? frontTask.id : id,
+        behaviour,
+        sinceMs: status.goodSinceMs,
+        weight: (weights.get(id) ?? 0) / sum,
+      };
     });
+  }
+
+  /** The probes fail only while no task answers at all. */
+  probesPassAtMs({ next }: Case): number {
+    const startsMs = this.tasks
+      .values()
+      .map(({ specVersion, status }) => (specVersion === 1 ? Infinity : status.goodSinceMs));
+    return next?.start?.errors === 1 ? Math.min(...startsMs) + next.start.forMs : 0;
   }
 
   isChanging(): boolean {

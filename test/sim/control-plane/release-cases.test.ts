@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import * as orchestrator from '../../../manager/orchestrator/plan.ts';
 import { RequestHistory } from '../../../manager/routes/index.ts';
 import { UnansweredRequests } from '../../../proto/model/routes/unanswered.ts';
-import { releaseWatchMsDefault } from '../../../proto/model/services/release-watch.ts';
-import { badCases, goodCases, type Case } from '../../bench/releases/cases.ts';
+import { extendedWatchMs, releaseWatchMsDefault } from '../../../proto/model/services/release-watch.ts';
+import { badCases, badCasesBehind, goodCases, goodCasesBehind, type Case } from '../../bench/releases/cases.ts';
 import type { Planner } from '../../bench/releases/planner.ts';
 import { runTrial, type Result } from '../../bench/releases/trial.ts';
 
@@ -26,6 +26,15 @@ for (const one of badCases)
       assert.equal(hasFailed, !isWarnedOf, text);
     }
   });
+
+test("releases behind the project's own proxy get the same verdicts, unless only old tasks could excuse them", () => {
+  const settings = { watch: { watchMs: extendedWatchMs } };
+  const failing = (cases: readonly Case[]): string[] =>
+    cases.filter((one) => runTrial(planner, { ...one, ...visited }, 1, settings).hasFailed).map(({ name }) => name);
+  assert.deepEqual(failing(goodCasesBehind), ['the database is down for 5 min']);
+  const missed = new Set(badCasesBehind.map(({ name }) => name)).difference(new Set(failing(badCasesBehind)));
+  assert.deepEqual([...missed], ['80% rejections of unknown kinds']);
+});
 
 test('the brief watch sees the requests of its whole time, whenever the periodic report is due', () => {
   const one = { name: '', next: { errors: 0.25 }, ...visited };
