@@ -18,7 +18,7 @@ import { DataCluster } from './data-cluster.ts';
 import { suggestions } from './follow-advice.ts';
 import { sshOfSoundHost } from './sound-host.ts';
 import { chain, labels, service } from './stack.ts';
-import { start, startSite, watch } from './watched-cluster.ts';
+import { reportCall, start, startSite, watch } from './watched-cluster.ts';
 
 test('a failed deploy is as old as its last failure, and quotes the crash to the user alone', async (t) => {
   const { stack, cluster, notified, logs, type, entry } = await start(t);
@@ -47,7 +47,8 @@ test('a domain with the wrong port names the right one, and the command restores
 });
 
 test('a site that answers 500 quotes its error, and names a database without disk space', async (t) => {
-  const { cluster, logs, type, entry, report, tasksOf } = await startSite(t);
+  const { cluster, notified, logs, type, entry, report, tasksOf } = await startSite(t);
+  reportCall(notified, 'web', 'db');
   await report('the task responds with HTTP 500', false);
   logs.set(tasksOf('web').find(isServing)?.id ?? '', ['FATAL: no space left', '"GET / HTTP/1.1" 500']);
   assert.match((await type('status', 1)).out, /log: FATAL: no space left/);
@@ -62,7 +63,8 @@ test('a site that answers 500 quotes its error, and names a database without dis
 });
 
 test('a sick node explains the failed queries of its running database only if its disk is broken', async (t) => {
-  const { cluster, entry, report, tasksOf } = await startSite(t);
+  const { cluster, notified, entry, report, tasksOf } = await startSite(t);
+  reportCall(notified, 'web', 'db');
   const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
   assert.notEqual(tasksOf('web').find(isServing)?.nodeId, nodeId);
   await report('the task responds with HTTP 500', false);
@@ -436,6 +438,7 @@ test('a site whose only task hangs is not referred to its log, unless its databa
   const hang = { kind: 'ROUTE_FAULT_STALLED', reason: 'the task does not respond within 10 s' } as const;
   const faults = [{ taskId, routes: ['shop.test'], ...hang, isUnreachable: false, failedRequests: 0 }];
   const tasks = { faults, suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [], probeRequestIds: [] };
+  reportCall(notified, 'web', 'db');
   for (const { nodeId } of cluster.agents) notified.reportProxy(nodeId, { tasks });
   await cluster.clock.advance(1000);
   assert.equal(entry('domain-failing').command, 'tsctl network trace http://shop.test');

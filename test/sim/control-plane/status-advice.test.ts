@@ -11,6 +11,7 @@ import type { Service, Task } from '../../../proto/model/index.ts';
 import { isActive, isServing } from '../../../proto/model/services/task-status.ts';
 import { attachCli } from './cli-cluster.ts';
 import { chain, labels, service, Stack } from './stack.ts';
+import { reportCall } from './watched-cluster.ts';
 
 async function start(t: TestContext) {
   const stack = await Stack.start(t);
@@ -175,6 +176,7 @@ test('a service that fails without its database points to the database', async (
   await stack.mustDeploy({ ...desired, dependencies: [{ service: 'web', on: { name: 'db' } }] });
   cluster.fate = ({ serviceName, status }) =>
     serviceName === 'web' && status.state === 'RUNNING' && !tasksOf('db').some(isServing) ? 'FAILED' : 'RUNNING';
+  reportCall(notified, 'web', 'db');
   await type('stack stop -p s db');
   await exit('web', 0, 1);
   await notified.expectListed(40_000, ['crash-loop web', 'service-stopped db']);
@@ -183,6 +185,7 @@ test('a service that fails without its database points to the database', async (
   await type(entry('crash-loop').command);
   await notified.expectListed(120_000, []);
   const { nodeId } = tasksOf('db').find(isServing) ?? assert.fail();
+  reportCall(notified, 'web', 'db');
   cluster.agents.find((agent) => agent.nodeId === nodeId)?.powerOff();
   await cluster.clock.advance(60_000);
   if (tasksOf('web').some(isServing)) await exit('web', 0, 1);

@@ -9,10 +9,22 @@ import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
-import type { Implementations } from '../../../proto/rpc/index.ts';
+import { decode, encode, type Implementations } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { chain, labels, service, Stack } from './stack.ts';
+
+/** Reports that one service has used another. */
+export function reportCall({ reports }: Notified, client: string, service: string): void {
+  const flow = {
+    source: { service: client },
+    destination: { service },
+    protocol: 'tcp',
+    connections: 1,
+    bytesReceived: 800,
+  };
+  reports.notify(decode('NodeReport', encode('NodeReport', { flows: [flow] })));
+}
 
 export async function watch(t: TestContext, cluster: SimulatedCluster) {
   const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);

@@ -299,3 +299,13 @@ test('errors that begin long after a release are not blamed on it', async (t) =>
   await cluster.wait(280_000);
   await assertQuiet(cluster);
 });
+
+test("the site's errors stand under the deploy that they have failed", async (t) => {
+  const { cluster, answers } = await start(t);
+  answers.set('v2', everyThird(500));
+  await deploy(cluster, shop('v2'), { code: 1 });
+  await cluster.wait(15_000);
+  const problems = (await listEntries(cluster)).filter(({ severity }) => severity !== 'risk');
+  const roots = problems.filter(({ causedBy }) => causedBy === undefined).map(({ kind }) => kind);
+  assert.deepEqual([roots, problems.length > 1], [['deploy-failed'], true]);
+});
