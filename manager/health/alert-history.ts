@@ -1,4 +1,5 @@
 /** The verdicts of the recent past. A check keeps no state, and reads here what it or another check has found before. */
+import type { View } from '../store/index.ts';
 import type { Check, Verdict } from './check.ts';
 import type { ProblemKind } from './kinds.ts';
 
@@ -12,7 +13,7 @@ export interface Period {
 export type VerdictTest = (verdict: Verdict) => boolean;
 
 /** What a check may read. */
-export type PastVerdicts = Pick<AlertHistory, 'periodsOf' | 'isWatched' | 'watched'>;
+export type PastVerdicts = Pick<AlertHistory, 'periodsOf' | 'isEmpty' | 'isWatched' | 'watched'>;
 
 const periodsMax = 32;
 
@@ -30,9 +31,10 @@ export function lastMsOf(periods: readonly Period[], test: VerdictTest, nowMs: n
   return at < 0 ? -Infinity : Math.min(periods[at + 1]?.fromMs ?? nowMs, nowMs);
 }
 
-/** The periods without those of `unknown`, which changes nothing. */
-export function decidedPeriods(periods: readonly Period[]): Period[] {
-  return periods.filter(({ verdict }) => verdict.state !== 'unknown' || isCovered(verdict));
+/** The watched services that have a task on a node. */
+export function watchedServicesOn(view: View, verdicts: PastVerdicts, kind: ProblemKind, nodeId: string): string[] {
+  if (verdicts.isEmpty(kind)) return [];
+  return view.tasksOfNode(nodeId).flatMap(({ serviceId }) => (verdicts.isWatched(kind, serviceId) ? serviceId : []));
 }
 
 /** The verdicts of one period have the same key. */
@@ -52,6 +54,10 @@ export class AlertHistory {
   /** The periods of a subject, oldest first. They are forgotten once the subject is healthy, after its check's `historyMs`. */
   periodsOf(kind: ProblemKind, subject: string): readonly Period[] {
     return this.#byKind.get(kind)?.get(subject) ?? [];
+  }
+
+  isEmpty(kind: ProblemKind): boolean {
+    return (this.#byKind.get(kind)?.size ?? 0) === 0;
   }
 
   /** Whether a subject's latest verdict is not `ok`, or is one that expires. */

@@ -250,7 +250,7 @@ export class Detector {
       { id, check, verdict: this.#verdictOf(check, view, id, context) },
       context,
     );
-    if (check.kind === 'requests-failing') this.#facts.excuseOutage(subject, nowMs);
+    this.#facts.addVerdict(check.kind, subject, judged.verdict, nowMs);
     return judged;
   }
 

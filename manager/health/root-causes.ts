@@ -34,7 +34,7 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
       ...refusals.filter(({ description: { nodeIds = [] } }) => needs.some((object) => isRefusing(object, nodeIds))),
       ...needs.flatMap((object) => byObject.get(object) ?? []),
       ...fullDisks.filter((disk) => isWrittenBy(view, disk.description, effect.description)),
-      ...dependencyIds.flatMap((id) => byService.get(id) ?? []).filter((cause) => mayExplain(cause, effect)),
+      ...dependencyIds.flatMap((id) => byService.get(id) ?? []).filter((cause) => mayExplain(cause, effect, failures)),
     ].find(
       // Two entries that need each other must not form a cycle.
       ({ id, kind, sinceMs, description: { isCritical = false } }) =>
@@ -47,11 +47,11 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
 
 /**
  * Whether the problem of a dependency can explain an entry, although no connection is known to fail. It cannot if the client has worked
- * beside it for long, or if the two services depend on each other.
+ * beside it for long. Of two services that depend on each other, the one that comes first in the list is the cause.
  */
-function mayExplain(cause: Failure, effect: Failure): boolean {
+function mayExplain(cause: Failure, effect: Failure, failures: readonly Failure[]): boolean {
   const isMutual = cause.description.dependencyIds?.includes(brokenServiceOf(effect.id) ?? '') === true;
-  return !isMutual && cause.sinceMs >= effect.sinceMs - soonMs;
+  return (!isMutual || failures.indexOf(cause) < failures.indexOf(effect)) && cause.sinceMs >= effect.sinceMs - soonMs;
 }
 
 /** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */

@@ -10,7 +10,7 @@ import type { Context } from '../../context.ts';
 
 const entriesMax = 10;
 const linesMax = 50;
-const quotesMax = 3;
+const dependencyLinesMax = 3;
 const lengthMax = 240;
 const waitMsMax = 4000;
 /** How much of the log before a fault shows what a service usually writes. */
@@ -84,8 +84,11 @@ function logReader(context: Context, timeout: AbortSignal): ReadLog {
   };
 }
 
-/** A line belongs to the fault if the service did not write it before, and it either reads like an error or is repeated. */
-async function quote(read: ReadLog, log: Log): Promise<Quotes> {
+/**
+ * A line belongs to the fault if the service did not write it before, and it either reads like an error or is repeated. Repetition is not
+ * enough for a dependency without an earlier log, because every line of a new task is new.
+ */
+async function quote(read: ReadLog, log: Log, { isDependency = false } = {}): Promise<Quotes> {
   const { taskIds, sinceMs } = log.scope;
   if (taskIds.length === 0) return {};
   const isOfTask = log.serviceId === undefined;
@@ -100,13 +103,13 @@ async function quote(read: ReadLog, log: Log): Promise<Quotes> {
   });
   const messages = new Set(before.records.map(messageOf));
   const unusual = before.isLate ? [] : records.filter((one) => !messages.has(messageOf(one)));
-  const last = linesOf(repeated(unusual)).at(-1);
+  const last = isDependency && messages.size === 0 ? undefined : linesOf(repeated(unusual)).at(-1);
   return { telling, fresh: tellingLine(linesOf(unusual), { isOfTask }) ?? (last && oneLine(textOf(last), lengthMax)) };
 }
 
 /**
  * The log lines of each entry that has some, by the entry's ID. The line of a dependency begins with that service's name. It never throws,
- * and says so if the entry's own log is not read in time.
+ * and says so if it has no line because the entry's own log was not read in time.
  */
 export async function readEvidence(
   context: Context,
@@ -121,7 +124,7 @@ export async function readEvidence(
     const others = (dependencyLogs?.services ?? []).filter((one) => !quotedIds.has(one.serviceId));
     const [own, ...ofOthers] = await Promise.all([
       logScope && quote(read, { serviceId, scope: logScope }),
-      ...others.map((one) => quote(read, one)),
+      ...others.map((one) => quote(read, one, { isDependency: true })),
     ]);
     const named = others.flatMap(({ serviceName }, at) => {
       const line = ofOthers[at]?.fresh;
@@ -129,7 +132,7 @@ export async function readEvidence(
     });
     const first = own?.fresh ?? (named.length === 0 ? own?.telling : undefined);
     // An error passes from a dependency to its clients, so the last lines are closest to the cause.
-    return [first ?? [], named].flat().slice(-quotesMax);
+    return [first ?? [], named.slice(-dependencyLinesMax)].flat();
   };
   const found = await Promise.all(wanted.map(async (entry) => [entry.id, await linesOf(entry)] as const));
   return new Map(found.filter(([, lines]) => lines.length > 0));

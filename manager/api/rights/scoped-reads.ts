@@ -85,9 +85,13 @@ export const scopedReads: Rules = {
       const isForAll = request.stack === '';
       const list = await next(isForAll ? request : requireStack(request, credential));
       const view = store.view();
-      const narrow = (entries: readonly OpenProblemInput[] = []): OpenProblemInput[] =>
-        entries
-          .flatMap((entry) => narrowProblem(view, scope, entry) ?? [])
+      const visibleOf = (entries: readonly OpenProblemInput[] = []): OpenProblemInput[] =>
+        entries.flatMap((entry) => narrowProblem(view, scope, entry) ?? []);
+      const rootIds = new Set(visibleOf(list.problems).map(({ id }) => id));
+      // The ID of a cause in another stack would name that stack or its service.
+      const narrow = (entries?: readonly OpenProblemInput[]): OpenProblemInput[] =>
+        visibleOf(entries)
+          .map(({ causedBy, ...entry }) => ({ ...entry, ...(causedBy && rootIds.has(causedBy) && { causedBy }) }))
           .map((entry) => withAllowedAdvice(view, scope, entry));
       return conceal(view, scope, {
         problems: narrow(list.problems),

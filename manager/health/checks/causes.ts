@@ -15,6 +15,7 @@ import { partsForTask, type ChangeEvent, type View } from '../../store/index.ts'
 import { isFailing, sinceMsOf } from '../alert-history.ts';
 import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
+import { soonMs } from '../needs.ts';
 import { silentServersOf } from '../network/dns-servers.ts';
 import { withDependencyLogs } from '../remedies/dependency-logs.ts';
 import { withRecentRelease } from '../remedies/recent-release.ts';
@@ -29,7 +30,6 @@ import {
   type Dependency,
 } from './dependencies.ts';
 import { isNewTask } from './failed-requests.ts';
-import { faultyPeersOf } from './links.ts';
 import { isCrashing } from './services.ts';
 
 /** A service uses another one if the flows have shown that since this long before its entry began. */
@@ -53,7 +53,8 @@ export function withCauses(check: Check, facts: Facts): Check {
       const records = failing.length === 0 ? [] : [...report.flows, ...report.dnsFailures];
       const names = new Set(records.map(({ source }) => source.service));
       const hasFlows = (id: string): boolean => names.has(view.get('SERVICE', id)?.spec.name ?? '');
-      const changed = failing.filter((id) => changes.links.length > 0 || [id, ...dependencyIdsOf(id)].some(hasFlows));
+      const hasFaultyLink = failing.length > 0 && facts.links.faultyPeersOf(report.nodeId).length > 0;
+      const changed = failing.filter((id) => hasFaultyLink || [id, ...dependencyIdsOf(id)].some(hasFlows));
       return [...(check.affectedByFlows?.(view, changes, nowMs) ?? []), ...changed];
     },
     judge(view, id, context) {
@@ -81,13 +82,20 @@ function explainFault(
   const ofNodes = needsOfNodes(view, nodeIds, parts);
   const stated = { ...own, needs: [...ofNodes, ...(own.needs ?? [])] };
   const isOfApplication = own.logSource !== undefined;
-  const { used, all } =
+  const { used: chain, all } =
     isOfApplication || own.isUnanswered === true
       ? findDependencies(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? [])
       : { used: [], all: [] };
+  // A service further away may be optional. It explains nothing if the site has worked beside its outage for long.
+  const used = chain.filter((one) => one.client.id === id || downSinceMsOf(facts, one.service) >= sinceMs - soonMs);
   // Other services and full disks can explain only a failure of the application itself.
   const description = isOfApplication ? withDependencies(view, service, stated, { used, all }, nowMs) : stated;
-  const releases = [service, ...all].flatMap((one) => failedReleases(view, one, sinceMs));
+  const isRecent = ({ spec, update }: Service): boolean => {
+    const atMs =
+      update.state === 'UPDATE_PAUSED' ? update.startedAtMs : lastRelease(view, stackOf(spec) ?? '')?.updatedAtMs;
+    return (atMs ?? 0) >= sinceMs - soonMs;
+  };
+  const releases = [service, ...all.filter(isRecent)].flatMap((one) => failedReleases(view, one, sinceMs));
   const ofDns = silentServersOf(view, facts, id, nowMs);
   const ofLinks = needsOfLinks(view, facts, {
     service,
@@ -109,6 +117,12 @@ function explainFault(
     used.some((one) => explain(view, one, nowMs) !== undefined);
   const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
   return { ...withDependencyLogs(view, service, advised), needs };
+}
+
+/** Since when a service's tasks have been failing or stopped, or `Infinity`. */
+function downSinceMsOf({ verdicts }: Facts, { id }: Service): number {
+  const kinds = ['crash-loop', 'tasks-failing', 'service-stopped'] as const;
+  return Math.min(...kinds.map((kind) => sinceMsOf(verdicts.periodsOf(kind, id), isFailing) ?? Infinity));
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */
@@ -147,7 +161,8 @@ function needsOfLinks(view: View, facts: Facts, { service, description, nodeIds,
     return called.has(peerId) || (node !== undefined && runsProxy(node, ingressSettingsOf(view)));
   };
   const byNode = [...new Set(nodeIds.length > 0 ? nodeIds : nodesOf(service))].map((id) =>
-    faultyPeersOf(facts, id)
+    facts.links
+      .faultyPeersOf(id)
       .filter(isUsed)
       .map((peerId) => need('link', id, peerId)),
   );

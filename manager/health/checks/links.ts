@@ -1,12 +1,9 @@
 import type { View } from '../../store/index.ts';
-import { decidedPeriods, isFailing, sinceMsOf } from '../alert-history.ts';
 import { covered, nameOf, need, nodeFlapMs, suggest, unknown } from '../check.ts';
 import type { Check, Context, Description, Verdict } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
-import { linkReportMsMax } from '../facts/links.ts';
+import { linkReportMsMax, type LinkKind } from '../facts/links.ts';
 import { memberOf } from './nodes.ts';
-
-type LinkKind = 'link-down' | 'link-degraded';
 
 /** The cause of each link problem, by kind of problem and state of the path. */
 const faults: Record<LinkKind, Partial<Record<string, string>>> = {
@@ -34,27 +31,8 @@ export function linkCheck(kind: LinkKind, facts: Facts): Check {
   };
 }
 
-/** The IDs of the nodes to which a node has a faulty link. */
-export function faultyPeersOf(facts: Facts, nodeId: string): string[] {
-  const links = [...faultyLinksOf('link-down', facts, nodeId), ...faultyLinksOf('link-degraded', facts, nodeId)];
-  return links.flatMap((link) => link.split('/').filter((id) => id !== nodeId));
-}
-
 function hasEnd(link: string, nodeId: string): boolean {
   return link.split('/').includes(nodeId);
-}
-
-/** A node's links that have a fault, oldest first. */
-function faultyLinksOf(kind: LinkKind, { verdicts }: Facts, nodeId: string): string[] {
-  return verdicts
-    .watched(kind)
-    .filter((link) => hasEnd(link, nodeId))
-    .flatMap((link) => {
-      const sinceMs = sinceMsOf(decidedPeriods(verdicts.periodsOf(kind, link)), isFailing);
-      return sinceMs === undefined ? [] : { link, sinceMs };
-    })
-    .toSorted((a, b) => a.sinceMs - b.sinceMs)
-    .map(({ link }) => link);
 }
 
 /** Faulty links that share a node are one incident, which the oldest of them stands for. */
@@ -62,22 +40,24 @@ function withOtherLinks(kind: LinkKind, facts: Facts, view: View, link: string, 
   // A link to a node that refuses the leader says nothing about the network of its other end.
   const refusingIds = facts.sources.history?.idsAhead() ?? [];
   const isRefused = (one: string): boolean => refusingIds.some((id) => hasEnd(one, id));
-  const ends = link.split('/').map((nodeId) => ({
-    node: memberOf(view, nodeId),
-    links: new Set([...faultyLinksOf(kind, facts, nodeId), link].filter((one) => !isRefused(one))),
-  }));
-  const [hub, peer] = ends.toSorted((a, b) => b.links.size - a.links.size);
-  if (isRefused(link) || hub?.node === undefined || hub.links.size < 2) return description;
-  const [oldest = link] = hub.links;
+  const ends = link.split('/').map((nodeId) => {
+    const known = facts.links.faultyLinksOf(kind, nodeId);
+    const links = refusingIds.length === 0 ? known : new Set(known.values().filter((one) => !isRefused(one)));
+    const [oldest = link] = links;
+    return { node: memberOf(view, nodeId), oldest, count: links.size + Number(!links.has(link)) };
+  });
+  const [hub, peer] = ends.toSorted((a, b) => b.count - a.count);
+  if (isRefused(link) || hub?.node === undefined || hub.count < 2) return description;
+  const { oldest } = hub;
   const name = nameOf(hub.node);
-  const finding = `; ${hub.links.size} links of ${name} have this fault, so check the firewall and the network of ${name}`;
-  const hasHub = hub.links.size !== peer?.links.size;
+  const finding = `; ${hub.count} links of ${name} have this fault, so check the firewall and the network of ${name}`;
+  const hasHub = hub.count !== peer?.count;
   const cause = description.cause + (hasHub ? finding : '');
   if (oldest !== link) return { ...description, cause, needs: [need('link', oldest)] };
   // One link does not break another, so the entry above the others is named after what they have in common.
   const state = kind === 'link-down' ? 'down' : 'degraded';
   const title = hasHub
-    ? `the network of node ${name} is ${state} towards ${hub.links.size} nodes`
+    ? `the network of node ${name} is ${state} towards ${hub.count} nodes`
     : `the network between several nodes is ${state}`;
   return { ...description, title, cause: `${description.title}: ${cause}`, needs: [] };
 }

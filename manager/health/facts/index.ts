@@ -5,7 +5,8 @@ import type { RequestHistory } from '../../routes/index.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import type { LeaderHistory } from '../../dispatcher/index.ts';
 import { isCovered, lastMsOf, type PastVerdicts } from '../alert-history.ts';
-import type { FlowChanges, StatsChanges } from '../check.ts';
+import type { FlowChanges, StatsChanges, Verdict } from '../check.ts';
+import type { ProblemKind } from '../kinds.ts';
 import { Clocks } from './clocks.ts';
 import { Denials } from './denials.ts';
 import { DiskUsage } from './disk-usage.ts';
@@ -35,7 +36,7 @@ export interface FactSources {
   readonly isHostAlive?: ((address: string) => Promise<boolean>) | undefined;
 }
 
-/** All that a leader has observed besides the store. Only the detector writes here, and the checks read. */
+/** All that a leader has observed besides the store. The detector writes here, and the checks read, which in `hosts` can start a probe. */
 export class Facts {
   readonly sources: FactSources;
   /** When the leader began to observe. */
@@ -64,13 +65,12 @@ export class Facts {
   }
 
   addFlows(view: View, report: NodeReport, nowMs: number): FlowChanges {
-    const watchedLinks = new Set([...this.verdicts.watched('link-down'), ...this.verdicts.watched('link-degraded')]);
     this.nodes.addFlows(report, nowMs);
     this.proxyProbes.addFlows(report, nowMs);
     this.repairs.observeLinks(report, nowMs);
     return {
       report,
-      links: this.links.add(report, watchedLinks, nowMs),
+      links: this.links.add(report, this.verdicts, nowMs),
       connections: this.traffic.addFlows(view, report, nowMs),
       lookups: this.traffic.addLookups(view, report, nowMs),
       deniedServiceIds: this.denials.observe(view, report, nowMs),
@@ -97,10 +97,13 @@ export class Facts {
     };
   }
 
-  /** Keeps the requests of an outage that is going on, or has just ended, from becoming the service's usual past. */
-  excuseOutage(serviceId: string, nowMs: number): void {
-    const periods = this.verdicts.periodsOf('requests-failing', serviceId);
-    if (lastMsOf(periods, isCovered, nowMs) === nowMs) this.sources.requests.excuse(serviceId);
+  /** Call it after each verdict has entered the history. */
+  addVerdict(kind: ProblemKind, subject: string, verdict: Verdict, nowMs: number): void {
+    if ((kind === 'link-down' || kind === 'link-degraded') && (verdict.state !== 'unknown' || isCovered(verdict)))
+      this.links.setFaulty(kind, subject, verdict.state === 'failing');
+    // The requests of an outage that is going on, or has just ended, must not become the service's usual past.
+    if (kind === 'requests-failing' && lastMsOf(this.verdicts.periodsOf(kind, subject), isCovered, nowMs) === nowMs)
+      this.sources.requests.excuse(subject);
   }
 
   addEvent(event: ChangeEvent, nowMs: number): void {

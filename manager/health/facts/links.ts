@@ -1,4 +1,5 @@
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { PastVerdicts } from '../alert-history.ts';
 import type { Received } from './node-reports.ts';
 
 /**
@@ -6,6 +7,9 @@ import type { Received } from './node-reports.ts';
  * never decides.
  */
 export const linkReportMsMax = 20_000;
+
+export type LinkKind = 'link-down' | 'link-degraded';
+export const linkKinds: readonly LinkKind[] = ['link-down', 'link-degraded'];
 
 const faultyStates: ReadonlySet<string> = new Set(['down', 'mtu-blackhole', 'lossy']);
 
@@ -16,19 +20,41 @@ export type LinkReport = Received<readonly string[]>;
 export class Links {
   /** By link and reporting node. */
   readonly #reports = new Map<string, Map<string, LinkReport>>();
+  /** The links that have been found faulty, oldest first, by `KIND/NODE`. */
+  readonly #faulty = new Map<string, Set<string>>();
+
+  faultyLinksOf(kind: LinkKind, nodeId: string): ReadonlySet<string> {
+    return this.#faulty.get(`${kind}/${nodeId}`) ?? new Set();
+  }
+
+  /** The IDs of the nodes to which a node has a faulty link. */
+  faultyPeersOf(nodeId: string): string[] {
+    const links = linkKinds.flatMap((kind) => [...this.faultyLinksOf(kind, nodeId)]);
+    return links.flatMap((link) => link.split('/').filter((id) => id !== nodeId));
+  }
+
+  setFaulty(kind: LinkKind, link: string, isFaulty: boolean): void {
+    for (const key of link.split('/').map((nodeId) => `${kind}/${nodeId}`)) {
+      const links = this.#faulty.getOrInsertComputed(key, () => new Set());
+      if (isFaulty) links.add(link);
+      else links.delete(link);
+      if (links.size === 0) this.#faulty.delete(key);
+    }
+  }
 
   freshReportsOf(link: string, nowMs: number): LinkReport[] {
     return [...(this.#reports.get(link)?.values() ?? [])].filter(({ atMs }) => nowMs < atMs + linkReportMsMax);
   }
 
-  /** Records and returns the links of a report that are faulty or `watched`. Healthy links are not kept, because there are many. */
-  add({ nodeId, paths }: Pick<NodeReport, 'nodeId' | 'paths'>, watched: ReadonlySet<string>, atMs: number): string[] {
-    if (watched.size + this.#reports.size === 0 && !paths.some(({ state }) => faultyStates.has(state))) return [];
+  /** Records and returns the links of a report that are faulty or watched. Healthy links are not kept, because there are many. */
+  add({ nodeId, paths }: Pick<NodeReport, 'nodeId' | 'paths'>, verdicts: PastVerdicts, atMs: number): string[] {
+    const isQuiet = this.#reports.size === 0 && linkKinds.every((kind) => verdicts.isEmpty(kind));
+    if (isQuiet && !paths.some(({ state }) => faultyStates.has(state))) return [];
     return [...Map.groupBy(paths, ({ peerNodeId }) => peerNodeId)].flatMap(([peerId, own]) => {
       const link = [nodeId, peerId].toSorted().join('/');
       const value = own.map(({ state }) => state).filter((state) => faultyStates.has(state));
       const isFaulty = value.length > 0 || this.freshReportsOf(link, atMs).some((one) => one.value.length > 0);
-      if (!isFaulty && !watched.has(link)) {
+      if (!isFaulty && !linkKinds.some((kind) => verdicts.isWatched(kind, link))) {
         this.#reports.delete(link);
         return [];
       }

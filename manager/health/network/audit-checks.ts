@@ -7,6 +7,7 @@ import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
+import { watchedServicesOn } from '../alert-history.ts';
 import { covered, flapMs, nameOf, need, suggest, type Check, type Description, type Verdict } from '../check.ts';
 import { memberOf } from '../checks/nodes.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
@@ -141,9 +142,9 @@ export function portClosed({ nodes, verdicts }: Facts): Check {
       const id = changed === 'TASK' ? object.serviceId : object.id;
       return verdicts.isWatched(kind, id) ? [id] : [];
     },
-    affectedByFlows: (view, { report: { audit } }) => [
+    affectedByFlows: (view, { report: { nodeId, audit } }) => [
       ...(audit?.closedPorts ?? []).flatMap(({ service }) => view.byName('SERVICE', service)?.id ?? []),
-      ...verdicts.watched(kind),
+      ...watchedServicesOn(view, verdicts, kind, nodeId),
     ],
     judge(view, id, { nowMs }) {
       const service = serviceOf(view, id);

@@ -10,27 +10,32 @@ import { endWithAdvice, type Description } from '../check.ts';
 import type { Advice } from './advice.ts';
 import { ofCompletedUpdate } from './worse-release.ts';
 
-/** `sinceMs` is when the entry's check first found the fault. */
-interface Times {
-  readonly sinceMs: number;
-  readonly nowMs: number;
-}
-
 /**
  * Adds the way back to an entry about the application itself, as the alternative to its remedy. The caller knows of no other cause. The
- * suspects are the service and its dependencies, and for a service with a domain its whole stack.
+ * suspects are the service and its dependencies in its stack, and for a service with a domain that whole stack. `sinceMs` is when the
+ * entry's check first found the fault.
  */
-export function withRecentRelease(view: View, service: Service, description: Description, times: Times): Description {
+export function withRecentRelease(
+  view: View,
+  service: Service,
+  description: Description,
+  { sinceMs, nowMs }: { readonly sinceMs: number; readonly nowMs: number },
+): Description {
   const { logSource, wait, dependencyIds = [] } = description;
   if (logSource === undefined || wait !== undefined) return description;
-  const stack = logSource === service.id && hostsOf(service).length > 0 ? stackOf(service.spec) : undefined;
-  const suspects = [
-    service,
-    ...dependencyIds.flatMap((id) => view.get('SERVICE', id) ?? []),
-    ...(stack === undefined ? [] : view.lookup('SERVICE', 'stack', stack)),
-  ];
+  const stack = stackOf(service.spec);
+  const isOfDomain = logSource === service.id && hostsOf(service).length > 0;
+  const others = (stack === undefined ? [] : view.lookup('SERVICE', 'stack', stack)).filter(
+    ({ id }) => id !== service.id,
+  );
+  const isDependency = ({ id }: Service): boolean => dependencyIds.includes(id);
+  // Crashes are dated by their tasks, because it takes several to make an entry.
+  const hasCrashed = crashesSinceRelease(service, view.tasksOfService(service.id), nowMs);
+  const suspects = [service, ...others.filter(isDependency), ...(isOfDomain ? others : [])].filter(
+    (one) => isSoonAfterRelease(one, sinceMs) || (one === service && hasCrashed),
+  );
   for (const suspect of suspects) {
-    const way = wayBackOf(view, suspect, times);
+    const way = wayBackOf(view, suspect, sinceMs);
     if (way === undefined) continue;
     const command = commandOf(way.remedy);
     if (command === commandOf(description.remedy)) return description;
@@ -41,14 +46,12 @@ export function withRecentRelease(view: View, service: Service, description: Des
   return description;
 }
 
-/** Crashes are dated by their tasks, because it takes several to make an entry. */
-function wayBackOf(view: View, service: Service, { sinceMs, nowMs }: Times): Advice | undefined {
-  const { id, spec, previousSpec, update } = service;
+function wayBackOf(view: View, service: Service, sinceMs: number): Advice | undefined {
+  const { spec, previousSpec, update } = service;
   if (update.state !== 'UPDATE_COMPLETED' || sinceMs < update.startedAtMs) return undefined;
-  const isSoon = isSoonAfterRelease(service, sinceMs) || crashesSinceRelease(service, view.tasksOfService(id), nowMs);
   // A restart is an update too, but keeps the release.
   const isNew = previousSpec !== undefined && releaseOf(previousSpec) !== releaseOf(spec);
-  const [way] = isSoon && isNew ? ofCompletedUpdate(view, service) : [];
+  const [way] = isNew ? ofCompletedUpdate(view, service) : [];
   // Only the log remains if no way back is safe.
   return way?.remedy.kind === 'service logs' ? undefined : way;
 }

@@ -2,6 +2,7 @@ import type { ContainerStats } from '../../../proto/model/health/telemetry.ts';
 import { isFinal } from '../../../proto/model/index.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { nameOf, suggest, suggestOn, type Check } from '../check.ts';
+import { watchedServicesOn } from '../alert-history.ts';
 import type { Facts } from '../facts/index.ts';
 import { reportMsMax, type StatsReport } from '../facts/node-reports.ts';
 import { nodeStatsCheck } from './node-stats.ts';
@@ -57,9 +58,9 @@ export function memoryLimit({ nodes, verdicts }: Facts): Check {
       const id = changed === 'TASK' ? object.serviceId : object.id;
       return verdicts.isWatched(kind, id) ? [id] : [];
     },
-    affectedByStats: (view, { report: { containers } }) => [
+    affectedByStats: (view, { report: { nodeId, containers } }) => [
       ...containers.filter(isNear).flatMap(({ taskId }) => view.get('TASK', taskId)?.serviceId ?? []),
-      ...verdicts.watched(kind),
+      ...watchedServicesOn(view, verdicts, kind, nodeId),
     ],
     judge(view, serviceId, { nowMs, isOpen }) {
       const service = view.get('SERVICE', serviceId);

@@ -306,6 +306,24 @@ test('the methods hide the other stacks from any client', async (t) => {
     assert.doesNotMatch(shortfalls.join(), foreign);
   });
 
+  await t.test("in an entry's cause", async () => {
+    const problems = [
+      { id: 'deploy-failed/blog', stack: 'blog' },
+      { id: 'deploy-failed/shop', stack: 'shop' },
+      ...['blog', 'shop'].map((root) => ({ id: 'effect', stack: 'shop', causedBy: `deploy-failed/${root}` })),
+    ];
+    const { Notifications } = await asHolder(
+      { Notifications: { ListProblems: async () => ({ problems }) } },
+      store,
+      viewer,
+    );
+    const list = await Notifications.ListProblems({ stack: '' }, context);
+    assert.deepEqual(
+      list.problems.map(({ causedBy }) => causedBy),
+      [undefined, undefined, 'deploy-failed/shop'],
+    );
+  });
+
   await t.test("in a route's verdict", async () => {
     const entry = { kind: 'connections-failing', title: 'service blog_web refuses shop_web', serviceIds: [shop.id] };
     const healthList = () => ({ problems: [decode('OpenProblem', encode('OpenProblem', entry))], acknowledged: [] });

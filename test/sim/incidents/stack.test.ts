@@ -24,7 +24,7 @@ async function start(t: TestContext, { isDeclared = false, isSeen = true }: Opti
   await cluster.tsctl('cluster notify set chat https://chat.test/hook');
   /** While `error` is set, the API logs it, and the site fails its visitors. */
   const state = { error: '', isFailing: false };
-  const connect = (run: Run, name: string): void => void (isSeen && run.connect(name));
+  const connect = (run: Run, name: string): void => (isSeen ? run.connect(name) : undefined);
   cluster.programs.set('web', {
     respond(run) {
       connect(run, 'shop_api');
@@ -126,4 +126,45 @@ test('a service that the site does not depend on is an incident of its own', asy
   state.isFailing = true;
   await cluster.wait(120_000);
   assert.deepEqual(await roots(), ['crash-loop shop_worker', 'domain-failing shop_web']);
+});
+
+test("an optional service that the API has long retried does not hide the site's new fault", async (t) => {
+  const { cluster, state, roots } = await start(t);
+  cluster.programs.set('db', { step: (run) => (run.ageMs > 2000 ? run.exit(1) : undefined) });
+  await cluster.wait(700_000);
+  state.isFailing = true;
+  await cluster.wait(120_000);
+  assert.deepEqual(await roots(), ['crash-loop shop_db', 'domain-failing shop_web']);
+});
+
+test("a dependency's update that failed long ago does not hide the site's new fault", async (t) => {
+  const { cluster, state, roots } = await start(t);
+  cluster.programs.set('db2', { step: (run) => run.exit(1) });
+  await cluster.tsctl('service update --detach --update-order start-first --image db2 shop_db');
+  await cluster.wait(900_000);
+  state.isFailing = true;
+  await cluster.wait(120_000);
+  assert.deepEqual((await roots()).toSorted(), ['domain-failing shop_web', 'update-failed shop_db']);
+});
+
+test('two sites that call each other and both fail are one incident', async (t) => {
+  const cluster = await Installation.start(t);
+  let isFailing = false;
+  for (const [image, other] of [
+    ['a', 'shop_b'],
+    ['b', 'shop_a'],
+  ] as const)
+    cluster.programs.set(image, {
+      respond(run) {
+        run.connect(other);
+        return { status: isFailing && cluster.isVisiting ? 500 : 200, durationMs: 20 };
+      },
+    });
+  await cluster.deploy({ services: { a: site('a'), b: site('b', { 'tallship.domain': 'api.test' }) } });
+  cluster.visited.add('shop.test').add('api.test');
+  await cluster.wait(150_000);
+  isFailing = true;
+  await cluster.wait(90_000);
+  const problems = (await listEntries(cluster)).filter(({ severity }) => severity !== 'risk');
+  assert.deepEqual([problems.length, problems.filter(({ causedBy }) => causedBy === undefined).length], [2, 1]);
 });
