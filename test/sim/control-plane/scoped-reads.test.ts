@@ -312,14 +312,14 @@ test('the methods hide the other stacks from any client', async (t) => {
       { id: 'deploy-failed/shop', stack: 'shop' },
       ...['blog', 'shop'].map((root) => ({ id: 'effect', stack: 'shop', causedBy: `deploy-failed/${root}` })),
     ];
-    const { Notifications } = await asHolder(
-      { Notifications: { ListProblems: async () => ({ problems }) } },
-      store,
-      viewer,
-    );
+    const served: ReturnType<typeof notificationsService> = {
+      ...notificationsService(store, () => undefined),
+      ListProblems: async () => ({ problems }),
+    };
+    const { Notifications } = await asHolder({ Notifications: served }, store, viewer);
     const list = await Notifications.ListProblems({ stack: '' }, context);
     assert.deepEqual(
-      list.problems.map(({ causedBy }) => causedBy),
+      list.problems?.map(({ causedBy }) => causedBy),
       [undefined, undefined, 'deploy-failed/shop'],
     );
   });
