@@ -29,7 +29,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a task is blamed for the errors of its whole service',
     seed: 135,
     file: `${checks}/domain-diagnosis.ts`,
-    find: 'failingServiceIds.has(id)',
+    find: "verdicts.periodsOf('requests-failing', id).at(-1)?.verdict.state === 'failing'",
     replace: 'false',
   },
   {
