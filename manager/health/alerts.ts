@@ -65,7 +65,12 @@ export class Alerts {
   contextOf(view: View, id: string, check: Check, nowMs: number): Context {
     const stored = view.get('PROBLEM', id);
     const isStored = stored !== undefined && !(check.hasHysteresis === true && this.list.hasLeft(stored, nowMs));
-    return { nowMs, isOpen: this.list.has(id, nowMs) || isStored, isNeeded: this.#needed.has(id) };
+    return {
+      nowMs,
+      isOpen: this.list.has(id, nowMs) || isStored,
+      isNeeded: this.#needed.has(id),
+      wasLongBroken: (object) => this.list.wasLongBroken(view, object, id, nowMs),
+    };
   }
 
   /** Takes a check's verdict, and returns the one that counts. `hasChanged` tells whether it is unlike the previous one. */

@@ -52,7 +52,7 @@ export interface Description extends Text {
   readonly disk?: Disk & { readonly isFull: boolean };
   /**
    * Set if the application itself fails: the IDs of the services that it depends on, directly or not, nearest first. The entry is shown under
-   * a recent problem of one of them, and under a full disk that it or one of them writes to.
+   * a full disk that it writes to, and under a recent problem of one of them or of its disks.
    */
   readonly dependencyIds?: readonly string[];
   /** The kind of fault that the proxies report for a service's routes. */
@@ -158,6 +158,8 @@ export interface Context {
   readonly isOpen: boolean;
   /** Whether a listed problem needs the object that the subject's entry says is broken. */
   readonly isNeeded?: boolean;
+  /** Whether another entry says that an object broke long before the subject's fault began. */
+  readonly wasLongBroken?: (object: Need) => boolean;
 }
 
 /**

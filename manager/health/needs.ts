@@ -92,6 +92,11 @@ export function isRefusing(object: Need, refusingIds: readonly string[]): boolea
   return (type === 'node' || type === 'sessions') && ids.every((id) => refusingIds.includes(id));
 }
 
+/** Whether the subject of `effect` has worked for long beside a fault. The service that has that fault may then be optional. */
+export function isLongBefore(fault: { readonly worsenedAtMs: number }, effect: { readonly sinceMs: number }): boolean {
+  return fault.worsenedAtMs < effect.sinceMs - soonMs;
+}
+
 /** Whether a cause began at a time at which it can explain an effect. */
 export function isInTime(
   { kind, sinceMs, isCritical }: { readonly kind: ProblemKind; readonly sinceMs: number; readonly isCritical: boolean },

@@ -17,7 +17,7 @@ import { volumesOn, writesTo } from './disks.ts';
 import type { FailingFinding, Tree } from './finding.ts';
 import { isAcknowledged } from './incidents.ts';
 import { dependencyLogsOf, logScopeOf } from './log-scope.ts';
-import { brokenBy, brokenServiceOf, affectedServiceOf, type Need } from './needs.ts';
+import { brokenBy, brokenServiceOf, affectedServiceOf, isLongBefore, type Need } from './needs.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -39,6 +39,10 @@ interface Entry {
   readonly check: Check;
   readonly verdict: FailingFinding['verdict'];
   readonly sinceMs: number;
+  /** Whether the fault has ever been an outage or a full disk. */
+  readonly wasGrave: boolean;
+  /** When it became that, or else when it began. */
+  readonly worsenedAtMs: number;
   /** When each currently failing part of the subject, such as a route, began to fail. */
   readonly starts: ReadonlyMap<string, number>;
   /** When this leader first saw the subject fail. */
@@ -92,6 +96,14 @@ export class ProblemList {
     return Math.min(...causes.map((id) => this.dueAtMs(id, nowMs)));
   }
 
+  /** Whether an entry says that an object broke long before the fault with the ID `id` began. */
+  wasLongBroken(view: View, object: Need, id: string, nowMs: number): boolean {
+    const stored = view.get('PROBLEM', id);
+    const storedMs = stored === undefined || this.hasLeft(stored, nowMs) ? nowMs : startMsOf(stored);
+    const effect = this.#entries.get(id) ?? { sinceMs: storedMs };
+    return this.#entries.entries().some(([other, entry]) => brokenBy(other) === object && isLongBefore(entry, effect));
+  }
+
   /** Whether a stored problem is off the list because this leader or an earlier one saw its fault end. */
   hasLeft({ id, hasLeft }: Problem, nowMs: number): boolean {
     return !this.has(id, nowMs) && (hasLeft === true || this.#left.get(id) === 'ended');
@@ -125,7 +137,11 @@ export class ProblemList {
     const usualMs = Math.min(check.listDelayMs ?? listDelayMs, delayMsOf(view, check, verdict));
     const delayMs = verdict.listDelayMs ?? (this.#isFirstPass ? 0 : usualMs);
     const listedAtMs = this.has(id, nowMs) ? 0 : seenAtMs + delayMs;
-    this.#entries.set(id, { check, verdict, sinceMs, starts, seenAtMs, listedAtMs });
+    const isGrave = description.isCritical === true || description.disk?.isFull === true;
+    const known = this.#entries.get(id) ?? { wasGrave: isGrave, worsenedAtMs: sinceMs };
+    const wasGrave = known.wasGrave || isGrave;
+    const worsenedAtMs = isGrave && !known.wasGrave ? nowMs : Math.max(known.worsenedAtMs, sinceMs);
+    this.#entries.set(id, { check, verdict, sinceMs, wasGrave, worsenedAtMs, starts, seenAtMs, listedAtMs });
     this.#listIfSuccessor(id, nowMs);
   }
 
@@ -180,7 +196,7 @@ export class ProblemList {
       stored.hasLeft !== true &&
       !this.#left.has(id) &&
       (stored.parts.length === 0 || stored.parts.some((part) => parts?.includes(part)));
-    const startMs = isSame ? (stored.returnedAtMs ?? stored.start.startedAtMs) : nowMs;
+    const startMs = isSame ? startMsOf(stored) : nowMs;
     return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? startMs]));
   }
 
@@ -295,8 +311,9 @@ export class ProblemList {
   }
 
   #failuresOf(entries: ReadonlyMap<string, Entry>, nowMs: number): Failure[] {
-    return [...entries].map(([id, { check, verdict, sinceMs }]) => ({
+    return [...entries].map(([id, { check, verdict, sinceMs, worsenedAtMs }]) => ({
       id,
+      worsenedAtMs,
       kind: check.kind,
       description: verdict.description,
       sinceMs,
@@ -318,6 +335,10 @@ export class ProblemList {
       ([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs,
     );
   }
+}
+
+function startMsOf({ returnedAtMs, start }: Problem): number {
+  return returnedAtMs ?? start.startedAtMs;
 }
 
 function findingOf(id: string, { check, verdict, sinceMs }: Entry): FailingFinding {

@@ -3,13 +3,15 @@ import type { View } from '../store/index.ts';
 import type { Description } from './check.ts';
 import { writesTo } from './disks.ts';
 import type { ProblemKind } from './kinds.ts';
-import { brokenBy, brokenServiceOf, isInTime, isRefusing, soonMs } from './needs.ts';
+import { brokenBy, brokenServiceOf, isInTime, isLongBefore, isRefusing } from './needs.ts';
 
 export interface Failure {
   readonly id: string;
   readonly kind: ProblemKind;
   readonly description: Description;
   readonly sinceMs: number;
+  /** When the fault became as bad as it has been. */
+  readonly worsenedAtMs: number;
   /** When the entry was last seen to have a cause. */
   readonly explainedUntilMs: number;
   readonly isListed: boolean;
@@ -29,12 +31,17 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
     return parent === undefined ? id : rootOf(parent);
   };
   for (const effect of failures) {
-    const { needs = [], dependencyIds = [] } = effect.description;
+    const { needs = [], serviceIds = [], dependencyIds } = effect.description;
+    const disksOf = (ids: readonly string[]): Failure[] =>
+      fullDisks.filter((disk) => isWrittenBy(view, disk.description, ids, effect.description.logSource));
+    const ofDependencies = (ids: readonly string[]): Failure[] =>
+      [...disksOf(ids), ...ids.flatMap((id) => byService.get(id) ?? [])].filter((cause) =>
+        mayExplain(cause, effect, failures),
+      );
     const parent = [
       ...refusals.filter(({ description: { nodeIds = [] } }) => needs.some((object) => isRefusing(object, nodeIds))),
       ...needs.flatMap((object) => byObject.get(object) ?? []),
-      ...fullDisks.filter((disk) => isWrittenBy(view, disk.description, effect.description)),
-      ...dependencyIds.flatMap((id) => byService.get(id) ?? []).filter((cause) => mayExplain(cause, effect, failures)),
+      ...(dependencyIds === undefined ? [] : [...disksOf(serviceIds), ...ofDependencies(dependencyIds)]),
     ].find(
       // Two entries that need each other must not form a cycle.
       ({ id, kind, sinceMs, description: { isCritical = false } }) =>
@@ -51,16 +58,17 @@ export function rootsOf(view: View, failures: readonly Failure[]): Map<string, s
  */
 function mayExplain(cause: Failure, effect: Failure, failures: readonly Failure[]): boolean {
   const isMutual = cause.description.dependencyIds?.includes(brokenServiceOf(effect.id) ?? '') === true;
-  return (!isMutual || failures.indexOf(cause) < failures.indexOf(effect)) && cause.sinceMs >= effect.sinceMs - soonMs;
+  return (!isMutual || failures.indexOf(cause) < failures.indexOf(effect)) && !isLongBefore(cause, effect);
 }
 
-/** Whether a task on which a failing entry depends writes to a disk. A task that has ended counts only if the entry is about its failure. */
+/** Whether a task of the services writes to a disk. A task that has ended counts only if it is `logSource`. */
 function isWrittenBy(
   view: View,
   { disk, nodeIds = [] }: Description,
-  { serviceIds = [], dependencyIds, logSource }: Description,
+  serviceIds: readonly string[],
+  logSource: string | undefined,
 ): boolean {
-  return (dependencyIds === undefined ? [] : [...serviceIds, ...dependencyIds])
+  return serviceIds
     .flatMap((id) => view.tasksOfService(id))
     .filter((task) => nodeIds.includes(task.nodeId) && (isActive(task) || task.id === logSource))
     .some((task) => disk !== undefined && writesTo(view, task, disk));

@@ -13,7 +13,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
 import { partsForTask, type ChangeEvent, type View } from '../../store/index.ts';
 import { isFailing, sinceMsOf } from '../alert-history.ts';
-import { endWithAdvice, flapMs, need, type Check, type Description, type Need } from '../check.ts';
+import { endWithAdvice, flapMs, need, type Check, type Context, type Description, type Need } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
 import { soonMs } from '../needs.ts';
 import { silentServersOf } from '../network/dns-servers.ts';
@@ -62,7 +62,7 @@ export function withCauses(check: Check, facts: Facts): Check {
       const verdict = check.judge(view, id, context);
       const service = view.get('SERVICE', id);
       if (verdict.state !== 'failing' || service === undefined) return verdict;
-      const times = { sinceMs: sinceMsOfFault(id) ?? nowMs, nowMs };
+      const times = { ...context, sinceMs: sinceMsOfFault(id) ?? nowMs };
       return { ...verdict, description: explainFault(view, facts, service, verdict.description, times) };
     },
   };
@@ -74,7 +74,7 @@ function explainFault(
   facts: Facts,
   service: Service,
   own: Description,
-  { sinceMs, nowMs }: { readonly sinceMs: number; readonly nowMs: number },
+  { sinceMs, nowMs, wasLongBroken = () => false }: Context & { readonly sinceMs: number },
 ): Description {
   const { id } = service;
   const nodeIds = nodesOfFault(view, service, own, nowMs);
@@ -87,7 +87,9 @@ function explainFault(
       ? findDependencies(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? [])
       : { used: [], all: [] };
   // A service further away may be optional. It explains nothing if the site has worked beside its outage for long.
-  const used = chain.filter((one) => one.client.id === id || downSinceMsOf(facts, one.service) >= sinceMs - soonMs);
+  const used = chain.filter(
+    (one) => one.client.id === id || explain(view, one, nowMs)?.needs.some(wasLongBroken) !== true,
+  );
   // Other services and full disks can explain only a failure of the application itself.
   const description = isOfApplication ? withDependencies(view, service, stated, { used, all }, nowMs) : stated;
   const isRecent = ({ spec, update }: Service): boolean => {
@@ -117,12 +119,6 @@ function explainFault(
     used.some((one) => explain(view, one, nowMs) !== undefined);
   const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
   return { ...withDependencyLogs(view, service, advised), needs };
-}
-
-/** Since when a service's tasks have been failing or stopped, or `Infinity`. */
-function downSinceMsOf({ verdicts }: Facts, { id }: Service): number {
-  const kinds = ['crash-loop', 'tasks-failing', 'service-stopped'] as const;
-  return Math.min(...kinds.map((kind) => sinceMsOf(verdicts.periodsOf(kind, id), isFailing) ?? Infinity));
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */

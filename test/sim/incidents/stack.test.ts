@@ -11,9 +11,13 @@ interface Options {
   readonly isDeclared?: boolean;
   /** Whether the flows show the connections. */
   readonly isSeen?: boolean;
+  /** Whether the database writes to the disk `/srv/data` of `node2`. */
+  readonly hasDisk?: boolean;
 }
 
-async function start(t: TestContext, { isDeclared = false, isSeen = true }: Options = {}) {
+const diskAt = (share: number) => ({ totalBytes: 2 ** 25, usedBytes: share * 2 ** 25 });
+
+async function start(t: TestContext, { isDeclared = false, isSeen = true, hasDisk = false }: Options = {}) {
   const cluster = await Installation.start(t);
   const alerts: string[] = [];
   cluster.sites.set('chat.test', ({ body }) => {
@@ -42,12 +46,14 @@ async function start(t: TestContext, { isDeclared = false, isSeen = true }: Opti
     });
   cluster.programs.set('db', { step: (run) => run.log(`ERROR: duplicate key ${run.ageMs}`) });
   const on = (...names: string[]): object => (isDeclared ? { depends_on: names } : {});
+  if (hasDisk) cluster.server(2).mount('/srv/data', diskAt(0.1));
+  const mounted = { volumes: ['/srv/data:/data'], deploy: { placement: { constraints: ['node.hostname == node2'] } } };
   const deploy = (images: { api?: string; worker?: string } = {}): Promise<void> =>
     cluster.deploy({
       services: {
         web: site('web', {}, on('api', 'mailer')),
         api: { image: images.api ?? 'api', ...on('db') },
-        db: { image: 'db', environment: { USER: 'web' } },
+        db: { image: 'db', environment: { USER: 'web' }, ...(hasDisk && mounted) },
         mailer: { image: 'mailer' },
         worker: { image: images.worker ?? 'worker' },
       },
@@ -128,14 +134,31 @@ test('a service that the site does not depend on is an incident of its own', asy
   assert.deepEqual(await roots(), ['crash-loop shop_worker', 'domain-failing shop_web']);
 });
 
-test("an optional service that the API has long retried does not hide the site's new fault", async (t) => {
-  const { cluster, state, roots } = await start(t);
-  cluster.programs.set('db', { step: (run) => (run.ageMs > 2000 ? run.exit(1) : undefined) });
-  await cluster.wait(700_000);
-  state.isFailing = true;
-  await cluster.wait(120_000);
-  assert.deepEqual(await roots(), ['crash-loop shop_db', 'domain-failing shop_web']);
-});
+for (const hasElection of [false, true])
+  test(`an optional service that the API has long retried does not hide the site's new fault${hasElection ? ' from a new leader' : ''}`, async (t) => {
+    const { cluster, state, roots } = await start(t);
+    cluster.programs.set('db', { step: (run) => (run.ageMs > 2000 ? run.exit(1) : undefined) });
+    await cluster.wait(700_000);
+    if (hasElection) await cluster.skipDays(0);
+    await cluster.wait(60_000);
+    state.isFailing = true;
+    await cluster.wait(120_000);
+    assert.deepEqual(await roots(), ['crash-loop shop_db', 'domain-failing shop_web']);
+  });
+
+for (const [before, share, expected] of [
+  ['nearly full', 0.9, ['bind-filling node2']],
+  ['full', 1, ['bind-filling node2', 'domain-failing shop_web']],
+] as const)
+  test(`the site fails while the database's disk is full, which has long been ${before}`, async (t) => {
+    const { cluster, state, roots } = await start(t, { hasDisk: true });
+    cluster.server(2).mount('/srv/data', diskAt(share));
+    await cluster.wait(700_000);
+    cluster.server(2).mount('/srv/data', diskAt(1));
+    state.isFailing = true;
+    await cluster.wait(120_000);
+    assert.deepEqual((await roots()).toSorted(), expected);
+  });
 
 test("a dependency's update that failed long ago does not hide the site's new fault", async (t) => {
   const { cluster, state, roots } = await start(t);
