@@ -360,6 +360,12 @@ function decideOnRequests(
   const record = watches.find((one) => one.record)?.record;
   if (record !== undefined) return { type: 'setFailedRelease', ...record };
   const failed = watches.find(({ watch }) => watch.state === 'failed');
+  if (failed !== undefined && failed.rivals.length > 0) {
+    const problems = failed.rivals.map(({ problem }) => problem).join('; ');
+    const message = `the release cannot be judged, because requests fail and so does an unchanged service: ${problems}`;
+    const names = failed.rivals.map(({ condition }) => condition.name);
+    return { type: 'fail', error: errorOf('timeout', message), progress, names, blamesUnchanged: true };
+  }
   if (failed !== undefined) {
     const fault = { kind: 'requests-failed', params: { detail: failed.summary } };
     return {

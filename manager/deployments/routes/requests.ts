@@ -1,11 +1,10 @@
 /** Judges a deploy by the requests to its stack's domains, if it has changed other services than a domain's own. It has no side effects. */
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
-import type { Deployment, Service } from '../../../proto/model/index.ts';
+import { isFinal, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { updateWarning } from '../../../proto/model/services/convergence.ts';
 import { releaseWatchMsOf } from '../../../proto/model/services/release-watch.ts';
 import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
-import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   findRecord,
   isSameEvidence,
@@ -33,6 +32,8 @@ export interface DomainWatch {
   readonly summary: string;
   readonly warnings: readonly string[];
   readonly changed: readonly Service[];
+  /** The unchanged services whose failure explains worse requests as well as the release does. */
+  readonly rivals: readonly Assessment[];
   readonly record: RecordChange | undefined;
 }
 
@@ -84,7 +85,6 @@ export function watchDomains(
     // A deploy that changes nothing does not judge the last release again.
     const bringsChange = change.changed.some(({ id }) => others.some((one) => one.id === id));
     if (!bringsChange && !followsUnfinished(view, deployment)) return [];
-    if (lacksUnchanged(view, service, change.changed, all)) return [];
     const proxyIds = moment.proxies().map(({ nodeId }) => nodeId);
     const failed = findRecord(service, change.release);
     const watch =
@@ -101,31 +101,43 @@ export function watchDomains(
         startedAtMs: createdAtMs,
       });
     if (!watch) return [];
+    const key = { serviceId: service.id, release: change.release };
+    const rivals = watch.state === 'failed' ? rivalCauses(view, deployment, change.changed, all) : [];
+    // This deploy's evidence then says nothing against the release.
+    const withdrawal = failed !== undefined && failed.atMs >= createdAtMs ? key : undefined;
     return {
       watch,
+      rivals,
       summary: summaryOf(watch, service, change.changed),
       warnings: warningsOf(watch, service, createdAtMs),
       changed: change.changed,
-      record: recordChangeOf(watch, { serviceId: service.id, release: change.release }, failed, nowMs),
+      record: rivals.length > 0 ? withdrawal : recordChangeOf(watch, key, failed, nowMs),
     };
   });
 }
 
 /**
- * Whether the site uses an unchanged service that is down, so that its errors say nothing about the release. One that uses a changed
- * service is no excuse, because the release may have brought it down.
+ * The unchanged services that have gone down during the deploy. The baseline has the errors of one that was down before. One that uses a
+ * changed service does not count either, because the release may have brought it down.
  */
-function lacksUnchanged(view: View, front: Service, changed: readonly Service[], all: readonly Assessment[]): boolean {
-  const graph = graphOf(view, stackOf(front.spec) ?? '');
-  const usesAny = ({ spec }: Service, others: readonly Service[]): boolean =>
-    reachedBy(spec, graph).some(({ id }) => others.some((one) => one.id === id));
-  const down = all
-    .flatMap(
-      ({ condition, state }) =>
-        (condition.unchanged && state !== 'done' && view.byName('SERVICE', condition.name)) || [],
-    )
-    .filter((one) => !usesAny(one, changed));
-  return down.length > 0 && [front, ...changed].some((one) => usesAny(one, down));
+function rivalCauses(
+  view: View,
+  deployment: Deployment,
+  changed: readonly Service[],
+  all: readonly Assessment[],
+): Assessment[] {
+  const { createdAtMs } = deployment;
+  const graph = graphOf(view, deployment.status.stack);
+  const wasUp = ({ status: { goodSinceMs, state, atMs } }: Task): boolean =>
+    goodSinceMs > 0 && goodSinceMs <= createdAtMs && (!isFinal(state) || atMs > createdAtMs);
+  return all.filter(({ condition, state }) => {
+    const service = condition.unchanged && state !== 'done' ? view.byName('SERVICE', condition.name) : undefined;
+    if (service === undefined) return false;
+    // A crash loop soon pushes these tasks out of the history.
+    const earlier = view.tasksOfService(service.id).filter((task) => task.createdAtMs <= createdAtMs);
+    const usesChanged = reachedBy(service.spec, graph).some(({ id }) => changed.some((one) => one.id === id));
+    return (earlier.length === 0 || earlier.some(wasUp)) && !usesChanged;
+  });
 }
 
 function summaryOf(watch: Watch, { spec: { name } }: Service, changed: readonly Service[]): string {

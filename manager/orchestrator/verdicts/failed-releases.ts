@@ -35,10 +35,12 @@ export function stackRecordOf(
   stack: string,
   specs: () => readonly ServiceSpec[],
 ): (FailedRelease & { readonly service: string }) | undefined {
-  const keepers = view.lookup('SERVICE', 'stack', stack).filter(({ failedReleases }) => failedReleases !== undefined);
-  if (keepers.length === 0) return undefined;
+  const withRecords = view
+    .lookup('SERVICE', 'stack', stack)
+    .filter(({ failedReleases }) => failedReleases !== undefined);
+  if (withRecords.length === 0) return undefined;
   const release = stackReleaseOf(specs());
-  return keepers.flatMap((one) => {
+  return withRecords.flatMap((one) => {
     const failed = findRecord(one, release);
     return failed ? { ...failed, service: one.spec.name } : [];
   })[0];

@@ -53,6 +53,7 @@ test('a plan warns of every way to lose a domain, and of no other change', async
     ['a service that is kept', { db: { image: 'db' } }, '', []],
     ['a new image', { web: at('shop.test,www.shop.test', 'v2') }, '', []],
     ['a wildcard', { web: at('shop.test,*.shop.test') }, '', []],
+    ['a redirect', { web: site('web', { 'tallship.domain.redirect': 'www.shop.test' }) }, '', []],
     ['a move', { web: { image: 'web' }, front: at('shop.test,www.shop.test') }, '', []],
     ['a rename', { front: at('shop.test,www.shop.test') }, '--prune', []],
     ['a rename that drops a domain', { front: at('shop.test') }, '--prune', ['www.shop.test']],

@@ -208,18 +208,42 @@ test('an outside fault of 30 s does not fail the release of a worker', async (t)
   await deploy(cluster, file('worker:2'), rollsBack);
 });
 
-test('a database of the stack that goes down during the watch rolls nothing back', async (t) => {
-  const file = (image: string): object => shop(image, { depends_on: ['db'] }, { db: { image: 'db' } });
+for (const [how, app] of [
+  ['names', { depends_on: ['db'] }],
+  ['does not name', {}],
+] as const)
+  test(`a database that the app ${how} goes down during the watch, and nothing is rolled back or rejected`, async (t) => {
+    const file = (image: string): object => shop(image, app, { db: { image: 'db' } });
+    const { cluster, answers } = await start(t, file('v1'));
+    const downAtMs = cluster.clock.now() + 8000;
+    cluster.programs.set('db', { step: (run) => (cluster.clock.now() >= downAtMs ? run.exit(1) : undefined) });
+    answers.set('v2', (request) => (cluster.clock.now() >= downAtMs ? everyThird(500)(request) : 200));
+    const { text } = await deploy(cluster, file('v2'), { ...rollsBack, code: 5 });
+    assert.match(text, /unchanged service.*shop_db/);
+    assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+    assert.equal(cluster.view().byName('SERVICE', 'shop_nginx')?.failedReleases, undefined);
+  });
+
+test("a bad release is rolled back although its worker's queue has long been down", async (t) => {
+  const worker = (image: string): object => ({ image, depends_on: ['queue'] });
+  const file = (image: string): object =>
+    shop(image, {}, { worker: worker(`worker:${image}`), queue: { image: 'queue' } });
   const { cluster, answers } = await start(t, file('v1'));
-  const downAtMs = cluster.clock.now() + 8000;
-  cluster.programs.set('db', { step: (run) => (cluster.clock.now() >= downAtMs ? run.exit(1) : undefined) });
-  answers.set('v2', (request) => (cluster.clock.now() >= downAtMs ? everyThird(500)(request) : 200));
-  const { stderr } = await cluster.type(
+  cluster.programs.set('queue', { step: (run) => run.exit(1) });
+  await cluster.wait(300_000);
+  answers.set('v2', everyThird(500));
+  const { stdout, stderr } = await cluster.type(
     'tsctl stack deploy --no-resolve-image --rollback-on-failure -c - shop',
     JSON.stringify(file('v2')),
   );
-  assert.match(stderr, /unchanged service.*shop_db/);
-  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+  assert.match(stdout + stderr, /shop_nginx serves its visitors worse/);
+  assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('the wait for requests does not count toward `--timeout`', async (t) => {
+  const { cluster } = await start(t);
+  const { tookMs } = await deploy(cluster, shop('v2'), { flags: '--rollback-on-failure --timeout 10s' });
+  assert.ok(tookMs > 15_000, `${tookMs} ms`);
 });
 
 test('a lasting outside fault undoes a good release, but loses no data and does not block the next try', async (t) => {
