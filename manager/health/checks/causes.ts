@@ -97,7 +97,10 @@ function explainFault(
       update.state === 'UPDATE_PAUSED' ? update.startedAtMs : lastRelease(view, stackOf(spec) ?? '')?.updatedAtMs;
     return (atMs ?? 0) >= sinceMs - soonMs;
   };
-  const releases = [service, ...all.filter(isRecent)].flatMap((one) => failedReleases(view, one, sinceMs));
+  const rejected = isOfApplication ? rejectedByVisitors(view, service) : [];
+  const releases = [service, ...[...all, ...rejected].filter(isRecent)].flatMap((one) =>
+    failedReleases(view, one, sinceMs),
+  );
   const ofDns = silentServersOf(view, facts, id, nowMs);
   const ofLinks = needsOfLinks(view, facts, {
     service,
@@ -119,6 +122,13 @@ function explainFault(
     used.some((one) => explain(view, one, nowMs) !== undefined);
   const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
   return { ...withDependencyLogs(view, service, advised), needs };
+}
+
+/** The services that the stack's last deploy has changed, if a domain's requests have failed it. A site need not call them to suffer. */
+function rejectedByVisitors(view: View, service: Service): Service[] {
+  const last = service.failedReleases && lastRelease(view, stackOf(service.spec) ?? '');
+  if (last?.status.error?.fault?.kind !== 'requests-failed') return [];
+  return last.blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */

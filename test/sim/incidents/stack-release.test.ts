@@ -193,11 +193,17 @@ test('each domain of a stack judges the release', async (t) => {
   assert.doesNotMatch(text, /shop_blog serves/);
 });
 
-test('a changed job that breaks the site fails the deploy', async (t) => {
+test('a changed job that breaks the site fails the deploy, and the errors stand under that', async (t) => {
   const file = (image: string): object => shop('v1', {}, { migrate: { image, deploy: { mode: 'replicated-job' } } });
   const { cluster, answers } = await start(t, shop('v1'));
   cluster.programs.set('migrate', { step: (run) => (answers.set('v1', everyThird(500)), run.exit(0)) });
   assert.match((await deploy(cluster, file('migrate'), { code: 1 })).text, /new release of shop_migrate/);
+  await cluster.wait(15_000);
+  const roots = (await listEntries(cluster)).filter(({ severity, causedBy }) => severity !== 'risk' && !causedBy);
+  assert.deepEqual(
+    roots.map(({ kind }) => kind),
+    ['deploy-failed'],
+  );
 });
 
 test('an outside fault of 30 s does not fail the release of a worker', async (t) => {
