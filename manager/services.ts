@@ -112,7 +112,7 @@ export function createServices({
       dnsHook,
       proxies: () => dispatcher()?.ingress.nodes() ?? [],
       proxyChanges: () => dispatcher()?.ingress.changes,
-      healthList: () => detector()?.list(),
+      healthList: (render) => detector()?.list('', render),
     }),
     Backups: backupsService({ store, backups }),
     VolumeReplication: volumeReplication(store, latestReports),

@@ -102,7 +102,7 @@ export function beginRollback(draft: DeploymentDraft, target: RollbackTarget, { 
     draft.warn(mountWarningsOf(view, target, withData));
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
-    fail(draft, errorOf(error.code, error.message));
+    fail(draft, errorOf(error.code, error.message, error.mentions));
   }
 }
 

@@ -121,12 +121,12 @@ class Deployer {
       // Decide again inside the transaction, because another client may have changed a service when the write is retried after a conflict.
       await this.#write(deployment, () => decide(store.view(), deployment, moment));
     } catch (cause) {
-      const { code, message } = toAppError(cause);
+      const { code, message, mentions } = toAppError(cause);
       if (!refusals.includes(code) && clock.now() < deadlineOf(deployment, this.#leaderSinceMs)) {
         log.warn({ err: cause, deployment: id }, 'cannot carry out a step of a deployment; retrying');
         return clock.now() + retryDelayMs;
       }
-      await this.#write(deployment, () => ({ type: 'fail', error: errorOf(code, message), progress: [] }));
+      await this.#write(deployment, () => ({ type: 'fail', error: errorOf(code, message, mentions), progress: [] }));
     }
     return undefined;
   }

@@ -194,8 +194,9 @@ export function deadlineOf({ options, steps, stepStartedAtMs, recorded }: Deploy
   return Math.max(stepStartedAtMs + limitMs, leaderSinceMs + Math.min(limitMs, leaderGraceMs));
 }
 
-export function errorOf(code: ErrorCode, message: string): DeploymentError {
-  return { code, message, taskId: '', serviceName: '', fault: { kind: 'step-failed', params: { detail: message } } };
+export function errorOf(code: ErrorCode, message: string, mentions: readonly string[] = []): DeploymentError {
+  const params = { detail: message, ...(mentions.length > 0 && { mentions: mentions.join(', ') }) };
+  return { code, message, taskId: '', serviceName: '', fault: { kind: 'step-failed', params } };
 }
 
 /** Applies the rule that all waits share, and adds what only a deployment knows: optional services, old tasks and the rest of the stack. */

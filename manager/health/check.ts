@@ -45,6 +45,8 @@ export interface Description extends Text {
   /** Set if each stack has its own share of the fault. It returns the entry for a stack's list, or undefined if the stack is not affected. */
   readonly forStack?: (view: View, stack: string) => Description | undefined;
   readonly serviceIds?: readonly string[];
+  /** The names of the services in the texts that may be another stack's, besides those of `dependencyIds`. Some readers may not see them. */
+  readonly mentions?: readonly string[];
   readonly nodeIds?: readonly string[];
   /** The volumes of an entry that may be about several, so that `object` cannot name them. */
   readonly volumes?: readonly string[];

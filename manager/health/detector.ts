@@ -13,6 +13,7 @@ import { unlessRehearsed } from './checks/backups.ts';
 import { historySubject } from './checks/history.ts';
 import { createChecks, probesOf } from './checks/index.ts';
 import { Facts, type FactSources } from './facts/index.ts';
+import type { Render } from './mentions.ts';
 import type { Listed } from './problem-list.ts';
 import { acknowledge, problemsMax, recordFindings, recordListings } from './record-findings.ts';
 import type { Probes } from './remedies/index.ts';
@@ -99,11 +100,11 @@ export class Detector {
   }
 
   /** The whole list, or one stack's part of it. */
-  list(stack = ''): Listed {
+  list(stack = '', render?: Render): Listed {
     const { store, clock } = this.#options;
     for (const check of this.#checks.filter(({ isJudgedOnRead }) => isJudgedOnRead))
       for (const subject of check.subjects(store.view())) this.#judge(store.view(), check, subject, clock.now());
-    return this.#alerts.list.list(store.view(), this.#checks, { stack, nowMs: clock.now() });
+    return this.#alerts.list.list(store.view(), this.#checks, { stack, nowMs: clock.now(), render });
   }
 
   /** Acknowledges the entries that `name` means, or withdraws that. `name` is an ID or `KIND/OBJECT`. */

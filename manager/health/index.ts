@@ -4,6 +4,7 @@ export { recoveryMs } from './alerts.ts';
 export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export type { Finding } from './finding.ts';
+export type { Render } from './mentions.ts';
 export { recordFindings } from './record-findings.ts';
 export { maintenanceNotes, rebootNotes, rebootsSince, stoppedNotes } from './notes.ts';
 export type { Present, Probes } from './remedies/index.ts';

@@ -18,6 +18,7 @@ import type { FailingFinding, Tree } from './finding.ts';
 import { isAcknowledged } from './incidents.ts';
 import { dependencyLogsOf, logScopeOf } from './log-scope.ts';
 import { brokenBy, brokenServiceOf, affectedServiceOf, isLongBefore, type Need } from './needs.ts';
+import { renderEntry, type Render } from './mentions.ts';
 import type { Listing } from './record-findings.ts';
 import { rootsOf, type Failure } from './root-causes.ts';
 
@@ -33,6 +34,13 @@ export interface Listed {
   readonly acknowledged: OpenProblem[];
   readonly unchecked: string[];
   readonly pending: OpenProblem[];
+}
+
+interface Reading {
+  readonly stack: string;
+  readonly nowMs: number;
+  /** Absent if the reader may know of every service. */
+  readonly render?: Render | undefined;
 }
 
 interface Entry {
@@ -242,13 +250,14 @@ export class ProblemList {
    * Lists the entries in the order of `checks`, which puts causes before their effects. A stack's list includes the entries of the nodes
    * that run its tasks.
    */
-  list(view: View, checks: readonly Check[], { stack, nowMs }: { stack: string; nowMs: number }): Listed {
+  list(view: View, checks: readonly Check[], reading: Reading): Listed {
+    const { stack, nowMs } = reading;
     const listed: Listed = {
       problems: [],
       risks: [],
       acknowledged: [],
       unchecked: [...new Set(this.#unchecked.values())],
-      pending: stack === '' ? [] : this.#pending(view, stack, nowMs),
+      pending: stack === '' ? [] : this.#pending(view, reading),
     };
     const open = new Map<string, Entry & { readonly problem: OpenProblem }>();
     for (const [id, entry] of this.#inOrder(checks)) {
@@ -258,7 +267,7 @@ export class ProblemList {
       if (description === undefined) continue;
       if (whole.forStack === undefined && !concerns(view, description, stack)) continue;
       const share = { ...entry, verdict: { ...entry.verdict, description } };
-      const problem = describe(view, id, share, stack);
+      const problem = describe(view, id, share, reading);
       if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) listed.acknowledged.push(problem);
       else open.set(id, { ...share, problem });
     }
@@ -269,7 +278,7 @@ export class ProblemList {
     );
     for (const [id, { problem }] of open) {
       const severity = critical.has(id) ? 'critical' : problem.severity;
-      const root = roots.get(id);
+      const root = open.get(roots.get(id) ?? '')?.problem.id;
       const entry = { ...problem, severity, ...(root !== undefined && { causedBy: root }) };
       listed[problem.severity === 'risk' ? 'risks' : 'problems'].push(entry);
     }
@@ -322,11 +331,12 @@ export class ProblemList {
     }));
   }
 
-  #pending(view: View, stack: string, nowMs: number): OpenProblem[] {
+  #pending(view: View, reading: Reading): OpenProblem[] {
+    const { stack, nowMs } = reading;
     return [...this.#entries].flatMap(([id, entry]) => {
       const { description } = entry.verdict;
       const isOwn = description.isRisk !== true && stacksOf(view, description).includes(stack);
-      return isOwn && !this.has(id, nowMs) ? describe(view, id, entry, stack) : [];
+      return isOwn && !this.has(id, nowMs) ? describe(view, id, entry, reading) : [];
     });
   }
 
@@ -372,7 +382,7 @@ function affectedBy(view: View, description: Description): OpenProblem['affected
 }
 
 /** Returns an entry as clients see it. */
-function describe(view: View, id: string, entry: Entry, stack: string): OpenProblem {
+function describe(view: View, id: string, entry: Entry, { stack, render }: Reading): OpenProblem {
   const { check, verdict, sinceMs, starts } = entry;
   const { description } = verdict;
   const { serviceIds = [], nodeIds = [] } = description;
@@ -386,7 +396,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
   const logs = dependencyLogsOf(view, description, sinceMs);
   const text = asText({ ...description, cause });
   const affected = stack === '' ? affectedBy(view, description) : undefined;
-  return {
+  const problem = {
     id,
     kind: check.kind,
     severity,
@@ -401,6 +411,7 @@ function describe(view: View, id: string, entry: Entry, stack: string): OpenProb
     ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
     ...(affected !== undefined && { affected }),
   };
+  return render === undefined ? problem : renderEntry(view, description, problem, render);
 }
 
 /**

@@ -53,7 +53,7 @@ export function startNotifier(options: NotifierOptions): Running & HealthList & 
     onError: (error) => log.warn({ err: error }, 'cannot start notifications; retrying'),
   });
   return {
-    list: (stack) => detector.list(stack),
+    list: (stack, render) => detector.list(stack, render),
     acknowledge: (tx, name, how) => detector.acknowledge(tx, name, how),
     gap: () => detector.gap(),
     recoverySince: (sinceMs) => detector.recoverySince(sinceMs),

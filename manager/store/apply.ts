@@ -5,6 +5,7 @@ import { PortIndex } from '../../proto/model/network/port-index.ts';
 import { formatPorts } from '../../proto/model/network/port-range.ts';
 import { heldMeshPorts } from '../../proto/model/network/held-ports.ts';
 import { fromStored } from './encoding.ts';
+import { inUseError } from './in-use-error.ts';
 import { publishedKeys } from './keys.ts';
 import type { Edit } from './sorted-map.ts';
 import { put, take, takenKey, type Table } from './table.ts';
@@ -70,12 +71,7 @@ function refuseWhenUsed(view: View, { action, kind, object }: ChangeEvent): void
   if (action !== 'removed' || (kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG')) return;
   const guarded = kind === 'SECRET' ? view.servicesWithPassword(object.spec.name) : [];
   const users = [...new Set([...view.servicesUsing(object.id), ...guarded])].map((service) => service.spec.name);
-  if (users.length === 0) return;
-  const what = `${kind.toLowerCase()} ${object.spec.name}`;
-  throw new AppError(
-    'failedPrecondition',
-    `${what} is used by ${users.join(', ')}; remove or update these services first`,
-  );
+  if (users.length > 0) throw inUseError(kind, object.spec.name, users);
 }
 
 function applyOne(

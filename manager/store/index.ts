@@ -1,5 +1,6 @@
 export { AgreedDate } from './agreed-date.ts';
 export { type ChangeEvent } from './apply.ts';
+export { inUseError } from './in-use-error.ts';
 export { createMemoryStore } from './memory.ts';
 export { Projection, type Model } from './projection.ts';
 export { Store, type Proposer, type StoreOptions } from './store.ts';

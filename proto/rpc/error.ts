@@ -63,13 +63,16 @@ export function isErrorReason(name: unknown): name is ErrorReason {
 export class AppError extends Error {
   readonly code: ErrorCode;
   readonly reason: ErrorReason | undefined;
+  /** The names of the services in the message that may be another stack's. Some readers may not see them, so they are never sent. */
+  readonly mentions: readonly string[] | undefined;
 
   /** `kind` is an error code, or a reason, which implies its code. */
-  constructor(kind: ErrorCode | ErrorReason, message: string, cause?: unknown) {
+  constructor(kind: ErrorCode | ErrorReason, message: string, cause?: unknown, mentions?: readonly string[]) {
     super(message, cause === undefined ? undefined : { cause });
     this.name = 'AppError';
     this.code = isErrorReason(kind) ? errorReasons[kind] : kind;
     this.reason = isErrorReason(kind) ? kind : undefined;
+    this.mentions = mentions;
   }
 }
 

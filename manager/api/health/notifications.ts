@@ -13,6 +13,7 @@ import {
   type SendWebhook,
 } from '../../notifications/index.ts';
 import type { Store } from '../../store/index.ts';
+import { renderFor } from '../rights/conceal.ts';
 import { actorOf } from '../rights/require-operator.ts';
 
 type Notifications = Implementation<'Notifications'>;
@@ -45,13 +46,13 @@ export function notificationsService(
       return { error };
     },
     GetNotifications: async () => overviewOf(store.view()),
-    async ListProblems({ stack }) {
+    async ListProblems({ stack }, { credential }) {
       const current = leading();
       // A stack's own status has a row for each stopped service, so it needs no note about them.
       const view = store.view();
       const ofCluster = stack === '' ? [...stoppedNotes(view), ...rebootNotes(view, Date.now())] : [];
       const notes = [...maintenanceNotes(view, stack), ...ofCluster];
-      return { ...current.list(stack), gap: current.gap(), notes };
+      return { ...current.list(stack, renderFor(view, credential)), gap: current.gap(), notes };
     },
     async Acknowledge({ name, undo }, context) {
       await store.update((tx) => leading().acknowledge(tx, name, { undo }), actorOf(context));

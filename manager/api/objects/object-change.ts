@@ -42,5 +42,7 @@ export function invalid(message: string): AppError {
 export function refuseAll(errors: readonly AppError[]): void {
   const [first] = errors;
   if (first === undefined) return;
-  throw new AppError(first.reason ?? first.code, [...new Set(errors.map(({ message }) => message))].join('\n'));
+  const messages = new Set(errors.map(({ message }) => message));
+  const mentions = errors.flatMap((error) => error.mentions ?? []);
+  throw new AppError(first.reason ?? first.code, [...messages].join('\n'), undefined, mentions);
 }

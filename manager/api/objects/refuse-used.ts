@@ -1,7 +1,6 @@
 import type { ObjectOfKind } from '../../../proto/model/index.ts';
 import { passwordsInForce } from '../../../proto/model/routes/routes.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
-import type { Transaction } from '../../store/index.ts';
+import { inUseError, type Transaction } from '../../store/index.ts';
 import type { Named } from './references.ts';
 
 /** Throws with the names of the services that use the object, unless the same transaction removes them. */
@@ -13,12 +12,7 @@ export function refuseUsed<K extends Named>(tx: Transaction, kind: K, object: Ob
     if (service === undefined || service.removing) return [];
     return uses(service, object.id) || passwordsInForce(service).includes(password) ? service.spec.name : [];
   });
-  if (users.length === 0) return;
-  const what = `${kind.toLowerCase()} ${object.spec.name}`;
-  throw new AppError(
-    'failedPrecondition',
-    `${what} is used by ${users.join(', ')}; remove or update these services first`,
-  );
+  if (users.length > 0) throw inUseError(kind, object.spec.name, users);
 }
 
 function uses({ spec: { task } }: ObjectOfKind['SERVICE'], id: string): boolean {

@@ -1,10 +1,15 @@
 /**
  * Removes the names of other stacks' objects from messages, which are written with admins in mind. Example: `subnet 10.0.0.0/24 overlaps
- * network (hidden)`.
+ * network (hidden)`. A message's writer declares the services that it names as its `mentions`. Any other word is judged by its form and by
+ * the word before it, because agents and earlier releases declare nothing, and neither do most stored messages.
  */
+import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
-import { hasStack, isGranted } from '../../../proto/model/rights/rights.ts';
+import type { Fault } from '../../../proto/gen/tallship/v1/Fault.ts';
+import { mentionsOf } from '../../../proto/model/health/faults/fault.ts';
+import { hasStack, isGranted, isScoped } from '../../../proto/model/rights/rights.ts';
 import { restoreScopeOf } from '../../../proto/model/legacy/restore-scope.ts';
+import type { Render } from '../../health/index.ts';
 import type { View } from '../../store/index.ts';
 import { stacksOfVolume } from '../../volumes/index.ts';
 import { prefixesOf } from './name-refusals.ts';
@@ -20,21 +25,52 @@ const namedKinds = ['SERVICE', 'NETWORK', 'SECRET', 'CONFIG'] as const;
 const words =
   /(?:(?<=tsctl )(stack|service|network|secret|config|volume) [a-z]+ (?:--[a-z-]+ )*|(?<!tsctl )\b(stack|service|job|network|secret|config|volume) |(?<= )(-p) )?([\w*](?:[\w.-]*\w)?)/g;
 
-/** Replaces the names that are outside the scope with `(hidden)`, in a string or in all strings of a response. */
-export function conceal<T>(view: View, scope: CredentialScope, value: T): T {
-  if (typeof value === 'string') return concealText(view, scope, value) as T;
-  if (Array.isArray(value)) return value.map((item: unknown) => conceal(view, scope, item)) as T;
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, conceal(view, scope, item)])) as T;
+/** What the caller knows about a message. */
+interface Declared {
+  /** The names of the services that the message names. */
+  readonly mentions?: readonly string[];
+  /** The words that the reader has sent. */
+  readonly known?: readonly string[];
 }
 
-/** Replaces the names in `text` that are outside the scope with `(hidden)`, except for the words in `known`. */
-export function concealText(view: View, scope: CredentialScope, text: string, known: readonly string[] = []): string {
-  return text.replaceAll(words, (match, ...[group, noun, flag, word = '']: (string | undefined)[]) =>
-    !known.includes(word) && isHidden(view, scope, flag === undefined ? (group ?? noun) : 'stack', word)
-      ? `${match.slice(0, -word.length)}(hidden)`
-      : match,
-  );
+/** How a credential reads the entries of the health list, or undefined if it sees them whole. */
+export function renderFor(view: View, credential: ClientCredential | undefined): Render | undefined {
+  if (!isScoped(credential)) return undefined;
+  return (text, mentions) => concealText(view, credential.scope, text, { mentions });
+}
+
+/**
+ * Replaces the names that are outside the scope with `(hidden)`, in a string or in all strings of a response. A fault's mentions apply to
+ * the record that holds the fault.
+ */
+export function conceal<T>(view: View, scope: CredentialScope, value: T, outer: readonly string[] = []): T {
+  if (typeof value === 'string') return concealText(view, scope, value, { mentions: outer }) as T;
+  if (Array.isArray(value)) return value.map((item: unknown) => conceal(view, scope, item, outer)) as T;
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  const mentions = 'fault' in value ? [...outer, ...mentionsOf(value.fault as Fault | undefined)] : outer;
+  const entries = Object.entries(value).map(([key, item]) => [key, conceal(view, scope, item, mentions)]);
+  return Object.fromEntries(entries) as T;
+}
+
+/** Replaces the names in `text` that are outside the scope with `(hidden)`. */
+export function concealText(view: View, scope: CredentialScope, text: string, declared: Declared): string {
+  const { mentions = [], known = [] } = declared;
+  return text.replaceAll(words, (match, group?: string, noun?: string, flag?: string, word = '', at = 0) => {
+    const end = at + match.length;
+    // A task's name starts with that of its service, and a shortened text may end within a name.
+    const [service = ''] = word.split('.', 1);
+    const isNamed = (name: string): boolean => (text[end] === '…' ? name.startsWith(service) : name === service);
+    const isForeign =
+      mentions.some((name) => isNamed(name) && isHiddenService(view, scope, name)) ||
+      isHidden(view, scope, flag === undefined ? (group ?? noun) : 'stack', word);
+    if (!isForeign || known.includes(word)) return match;
+    return `${match.slice(0, -word.length)}(hidden)`;
+  });
+}
+
+/** A service that no longer exists is known to be the reader's only by the prefix of its name. */
+function isHiddenService(view: View, scope: CredentialScope, name: string): boolean {
+  return isHiddenName(view, scope, name) ?? !prefixesOf(name).some((stack) => isReadable(scope, stack));
 }
 
 function isHidden(view: View, scope: CredentialScope, noun: string | undefined, word: string): boolean {

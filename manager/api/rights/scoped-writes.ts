@@ -78,7 +78,8 @@ async function concealingErrors<Input, Output>(
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
     const hosts = written.flatMap(({ labels }) => domainOptionsOf(labels)?.routes.map(({ host }) => host) ?? []);
-    const message = concealText(call.store.view(), call.credential.scope, error.message, hosts);
+    const { mentions = [] } = error;
+    const message = concealText(call.store.view(), call.credential.scope, error.message, { mentions, known: hosts });
     throw new AppError(error.reason ?? error.code, message, error);
   }
 }

@@ -3,8 +3,9 @@ import type { IngressOverview } from '../../../proto/gen/tallship/v1/IngressOver
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { withVerdicts } from '../../../proto/model/routes/route-verdict.ts';
-import type { Implementation } from '../../../proto/rpc/index.ts';
+import type { CallContext, Implementation } from '../../../proto/rpc/index.ts';
 import type { DnsHook } from '../../certificates/index.ts';
+import type { Render } from '../../health/index.ts';
 import {
   configureIngress,
   ingressOverview,
@@ -13,6 +14,7 @@ import {
   warningsOfSettings,
 } from '../../routes/index.ts';
 import type { Store } from '../../store/index.ts';
+import { renderFor } from '../rights/conceal.ts';
 import { actorOf } from '../rights/require-operator.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
 import { watchIngress } from './watch-ingress.ts';
@@ -27,7 +29,7 @@ export interface IngressOptions {
   readonly proxies: () => readonly IngressNodeState[];
   /** Announces the changes of `proxies`. */
   readonly proxyChanges?: () => Input | undefined;
-  readonly healthList?: () => Pick<ListProblemsResponse, 'problems' | 'acknowledged'> | undefined;
+  readonly healthList?: (render?: Render) => Pick<ListProblemsResponse, 'problems' | 'acknowledged'> | undefined;
 }
 
 export function createIngress({
@@ -38,15 +40,15 @@ export function createIngress({
   proxyChanges,
   healthList,
 }: IngressOptions): Ingress {
-  const overview = (): IngressOverview => {
-    const { problems = [], acknowledged = [] } = healthList?.() ?? {};
+  const overview = ({ credential }: CallContext): IngressOverview => {
+    const { problems = [], acknowledged = [] } = healthList?.(renderFor(store.view(), credential)) ?? {};
     const found = ingressOverview(store.view(), proxies(), Date.now(), [...problems, ...acknowledged]);
     // An acknowledged entry does not make a working route seem faulty.
     return { ...found, routes: withVerdicts(found.routes, problems) };
   };
   return {
-    GetIngress: async () => overview(),
-    WatchIngress: (_, { signal }) => watchIngress(store, proxyChanges?.(), overview, signal),
+    GetIngress: async (_, context) => overview(context),
+    WatchIngress: (_, context) => watchIngress(store, proxyChanges?.(), () => overview(context), context.signal),
     async ConfigureIngress(request, context) {
       const view = store.view();
       const change = { before: view, after: view, settings: settingsAfter(view, request) };

@@ -63,9 +63,9 @@ export function verdictOf(failure: DomainFailure, diagnosis: Diagnosis): Verdict
     case 'unreachable':
       return failing({ remedy: traceRemedy(service, fault.route) }, confirmed);
     case 'denied-by-policy': {
-      const { text, expiresAtMs } = diagnosis.denial;
+      const { text, mentions, expiresAtMs } = diagnosis.denial;
       const remedy = suggest('network flows', '--filter', 'status=denied', '--filter', `source=${name}`);
-      return failing({ cause: causeWith(text), remedy }, { ...confirmed, expiresAtMs });
+      return failing({ cause: causeWith(text), remedy, mentions }, { ...confirmed, expiresAtMs });
     }
     case 'failing-requests': {
       const { counted, hangs, isOfTask, suspects } = diagnosis;

@@ -1,4 +1,5 @@
 import type { DomainRoute } from '../../../proto/gen/tallship/v1/DomainRoute.ts';
+import { mentionsOf } from '../../../proto/model/health/faults/fault.ts';
 import { updateFaultOf } from '../../../proto/model/health/recorded-faults.ts';
 import { awaitsPredecessor, slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { tasksRemedy } from '../../../proto/model/health/task-advice.ts';
@@ -180,12 +181,13 @@ function lastResult(view: View, stack: string): Deployment | undefined {
 
 /** The entry of a failed deployment, without the remedies of its fault. */
 function entryOf(deployment: Deployment, cause: string): Description {
-  const { stack } = deployment.status;
+  const { stack, error, rollback } = deployment.status;
   // The history has nothing of a deployment that failed before it changed a service.
   const remedy =
     deployment.recorded === '' ? suggest('stack status', stack) : suggest('stack history', '--no-trunc', stack);
   const { title } = describeOutcome(deployment);
-  return { object: stack, title, cause, remedy, stack, sinceMs: deployment.updatedAtMs };
+  const mentions = [error, rollback?.error].flatMap((one) => mentionsOf(one?.fault));
+  return { object: stack, title, cause, remedy, stack, mentions, sinceMs: deployment.updatedAtMs };
 }
 
 function withRemedy(deployment: Deployment, entry: Description, present: Present): Description {

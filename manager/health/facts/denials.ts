@@ -7,6 +7,8 @@ const keptMs = 60_000;
 
 export interface Denial {
   readonly text: string;
+  /** The names of the services that `text` names. */
+  readonly mentions: readonly string[];
   readonly expiresAtMs: number;
 }
 
@@ -22,7 +24,8 @@ export class Denials {
       if (denial === undefined || service === undefined || hostsOf(service).length === 0) return [];
       const target = `${destination.service || destination.name || destination.address} ${port}/${protocol}`;
       const text = `its connections to ${target} are denied by ${denial.rule}`;
-      this.#byService.set(service.id, { text, expiresAtMs: nowMs + keptMs });
+      const mentions = destination.service === '' ? [] : [destination.service];
+      this.#byService.set(service.id, { text, mentions, expiresAtMs: nowMs + keptMs });
       return [service.id];
     });
   }

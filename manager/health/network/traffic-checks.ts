@@ -68,6 +68,7 @@ export function lookupsFailing(facts: Facts): Check {
     const description = {
       object: source.spec.name,
       title: `service ${source.spec.name} cannot look up ${lookup.name}`,
+      mentions: target === undefined ? [] : [target.spec.name],
       ...adviceOf(view, { source, target: peer, symptom, address: lookup.name }),
       serviceIds: [source.id],
       needs:
@@ -234,6 +235,7 @@ function describeConnection(
     object: name,
     title: `service ${name} cannot connect to ${protocol === 'tcp' ? address : `${address}/${protocol}`}`,
     serviceIds: [source.id],
+    mentions: connection.isService ? [host] : [],
     ...(rule === undefined
       ? {
           ...adviceOf(view, { source, target, symptom, address }),
@@ -261,7 +263,7 @@ function tasksOf(target: Service | undefined): Need[] {
 function adviceOf(
   view: View,
   { source, target, symptom, address }: Omit<Ends, 'client'> & { symptom: string; address: string },
-): Pick<Description, 'cause' | 'remedy'> {
+): Pick<Description, 'cause' | 'remedy' | 'mentions'> {
   const runs = ({ id }: Service): boolean => view.tasksOfService(id).some(isServing);
   if (target !== undefined && !runs(target)) {
     const { name } = target.spec;
@@ -272,7 +274,7 @@ function adviceOf(
         : successorOf(target, view.lookup('SERVICE', 'stack', stackOf(target.spec) ?? ''));
     if (successor !== undefined) {
       const cause = `${symptom}; ${name} is stopped, and ${successor.spec.name} may have replaced it`;
-      return { cause, remedy: logsRemedy(source.spec.name) };
+      return { cause, remedy: logsRemedy(source.spec.name), mentions: [name, successor.spec.name] };
     }
     const state = start === undefined ? 'has no task that is ready' : 'is stopped';
     return { cause: `${symptom}; ${name} ${state}`, remedy: start ?? suggest('service ps', '--no-trunc', name) };

@@ -28,6 +28,11 @@ export function describeFault({ kind, params }: Fault): string {
   return (sentences[kind] as (given: Fault['params']) => string)(params);
 }
 
+/** The names of the services that a fault declares its sentence to name. */
+export function mentionsOf(fault: Partial<StoredFault> | undefined): string[] {
+  return fault?.params?.['mentions']?.split(', ') ?? [];
+}
+
 /** Limits the size of a fault before it is stored. */
 export function withShortParams({ kind, params }: StoredFault, shorten: (text: string) => string): StoredFault {
   return { kind, params: Object.fromEntries(Object.entries(params).map(([name, text]) => [name, shorten(text)])) };

@@ -16,8 +16,8 @@ export const releaseFaults = {
   'requests-failed': detailOf,
   /** The new version runs, and the proxies cannot serve one of its routes. */
   'route-down': (failure: Record<'detail', string> & Excuse): string => detailOf(failure),
-  /** A step of the deployment was refused or has failed, or another change has cancelled it. */
-  'step-failed': detailOf,
+  /** A step of the deployment was refused or has failed, or another change has cancelled it. `mentions` lists the services in `detail`. */
+  'step-failed': (failure: { detail: string; mentions?: string }): string => detailOf(failure),
 
   /** The revision stays unverified, although its tasks ran. */
   'routes-unproven': (): string => 'a domain was down or unchecked after the deploy',
