@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { JsMsg } from 'nats';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
@@ -16,6 +17,8 @@ const clockSkewMsMax = 60_000;
  * announced may never arrive.
  */
 const cursorsTimeoutMs = 5000;
+/** Buffered messages arrive without a pause, and a leader that sends no heartbeats meanwhile is replaced. */
+const messagesPerTurn = 50;
 
 /** Returns the ID of a task's node, or undefined if the task is no longer in the store. */
 type NodeOfTask = (taskId: string) => string | undefined;
@@ -33,19 +36,22 @@ export async function* readLogs(
   const isWanted = filterOf(request);
   const sequence = new LogSequence(request.after);
   const subject = subjectOf(request);
+  const read = (message: JsMsg): StoredBatch[] => batchOf(message, request, nodeOfTask);
+  let count = 0;
   const range = { sinceMs: Math.max(0, request.sinceMs - clockSkewMsMax), signal };
   // Read the tasks' end cursors before their lines, so that a cursor beyond a task's last line can only mean that lines were discarded.
   const ends: StoredBatch[] = [];
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(cursorsTimeoutMs)]);
   for await (const message of history.read('CURSORS', `ts.cursor.${subject}`, { ...range, signal: deadline })) {
-    if (message !== undefined) ends.push(...batchOf(message, nodeOfTask));
+    if (message !== undefined) ends.push(...read(message));
   }
   let tail = request.tail === undefined ? undefined : new Tail(request.tail);
   for await (const message of history.read('LOGS', `ts.log.${subject}`, { ...range, follow: request.follow })) {
+    if (++count % messagesPerTurn === 0) await setImmediate();
     const records =
       message === undefined
         ? discardedTasks(ends, sequence, nodeOfTask)
-        : batchOf(message, nodeOfTask).flatMap((batch) => sequence.next(batch));
+        : read(message).flatMap((batch) => sequence.next(batch));
     if (tail === undefined) yield* records.filter(isWanted);
     else for (const record of records.filter(isWanted)) tail.add(record);
     if (message !== undefined || tail === undefined) continue;
@@ -65,11 +71,17 @@ function discardedTasks(ends: readonly StoredBatch[], sequence: LogSequence, nod
 }
 
 /**
- * Decodes a log batch, and drops it if its task belongs to another node. The node ID is taken from the subject, which NATS authenticates,
+ * Decodes a log batch, unless it was not requested or its task belongs to another node. The node ID is taken from the subject, which NATS authenticates,
  * and not from the payload.
  */
-function batchOf({ subject, data }: JsMsg, nodeOfTask: NodeOfTask): StoredBatch[] {
+function batchOf(
+  { subject, data }: JsMsg,
+  { serviceIds, taskIds }: LogsRequest,
+  nodeOfTask: NodeOfTask,
+): StoredBatch[] {
   const [, , origin = '', serviceId = '', taskId = ''] = subject.split('.');
+  if ((serviceIds.length > 0 && !serviceIds.includes(serviceId)) || (taskIds.length > 0 && !taskIds.includes(taskId)))
+    return [];
   const isPublished = !origin.startsWith(appendedPrefix);
   const nodeId = isPublished ? origin : origin.slice(appendedPrefix.length);
   if ((nodeOfTask(taskId) ?? nodeId) !== nodeId) return [];
@@ -85,12 +97,8 @@ function subjectOf({ serviceIds, taskIds }: LogsRequest): string {
   return `*.${only(serviceIds)}.${only(taskIds)}`;
 }
 
-function filterOf({ serviceIds, taskIds, sinceMs, untilMs }: LogsRequest): (record: LogRecord) => boolean {
-  return ({ serviceId, taskId, atMs, gap }) =>
-    (serviceIds.length === 0 || serviceIds.includes(serviceId)) &&
-    (taskIds.length === 0 || taskIds.includes(taskId)) &&
-    atMs >= sinceMs &&
-    (untilMs === 0 || atMs < untilMs || gap);
+function filterOf({ sinceMs, untilMs }: LogsRequest): (record: LogRecord) => boolean {
+  return ({ atMs, gap }) => atMs >= sinceMs && (untilMs === 0 || atMs < untilMs || gap);
 }
 
 /** Buffers the last `linesMax` lines of each task and discards earlier lines. */
