@@ -1,5 +1,5 @@
 /** The way back for a fault that began soon after a release, which makes that release a suspect without proving it to be the cause. */
-import { commandOf } from '../../../proto/model/health/remedy.ts';
+import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { crashesSinceRelease, isSoonAfterRelease } from '../../../proto/model/services/release-crashes.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
@@ -40,8 +40,14 @@ export function withRecentRelease(
     const command = commandOf(way.remedy);
     if (command === commandOf(description.remedy)) return description;
     const name = suspect.id === service.id ? 'the service' : suspect.spec.name;
-    const advice = `${name} got a new release shortly before; if that is the cause, run \`${command}\``;
-    return { ...description, cause: endWithAdvice(description.cause, way.hint ? `${advice} (${way.hint})` : advice) };
+    const hint = way.hint ? ` (${way.hint})` : '';
+    // A mere suspicion is no reason to set writes aside, so the history shows the ways back instead.
+    const step =
+      way.remedy.kind === 'stack rollback --with-data'
+        ? `see \`${commandOf(suggest('stack history', stack ?? ''))}\` for the ways back, because it may have changed the data`
+        : `run \`${command}\`${hint}`;
+    const advice = `${name} got a new release shortly before; if that is the cause, ${step}`;
+    return { ...description, cause: endWithAdvice(description.cause, advice) };
   }
   return description;
 }

@@ -9,8 +9,8 @@ import { completedTasks } from '../../../proto/model/services/convergence.ts';
 import { describeRollbackHazard } from '../../../proto/model/services/rollback-hazard.ts';
 import { isActive } from '../../../proto/model/services/task-status.ts';
 import { isPaused } from '../../../proto/model/services/update-state.ts';
-import { isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
-import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
+import { isAutomaticRollback, isFailedRollback, isUndone, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
+import { isVerified, lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import {
   checkpointLossOf,
@@ -169,6 +169,13 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   const risky = target ? [{ remedy: plain, purpose: 'roll back if the old version can read the present data' }] : [];
   if (saved !== undefined) {
     const withData = toCheckpoint(view, saved);
+    const left = revisionLeftBy(view, deployment);
+    // Nothing shows that the data is why the old version fails, and there is a way to a working site that keeps all writes.
+    if (left !== undefined) {
+      const hint = `if the data is the cause, run \`${commandOf(withData.remedy)}\`, which sets the later writes aside${olderWayBack(view, saved)}`;
+      const purpose = `return to revision ${left}, which worked before the rollback`;
+      return [{ remedy: suggest('stack rollback', stack, String(left)), purpose, hint }, withData];
+    }
     // An entry shows only the first remedy, so its hint names the rollback that keeps all writes.
     const other = target ? `; if the old version can read the data, run \`${commandOf(plain)}\`` : '';
     return [{ ...withData, hint: `${withData.hint}${other}` }, ...risky];
@@ -192,6 +199,15 @@ function ofDeployment(fault: Fault, present: Failed, inspect: Remedy): Advice[] 
   }
   const hint = `${describeRollbackHazard(hazard.spec.name)}; if it can, run \`${commandOf(plain)}\``;
   return [{ remedy: inspect, hint }, ...risky];
+}
+
+/** The number of the verified revision that a user's plain rollback has replaced. */
+function revisionLeftBy(view: View, deployment: Deployment): number | undefined {
+  const { isWithData, targetRevision, status } = deployment;
+  if (!isFailedRollback(deployment) || isAutomaticRollback(deployment) || isWithData === true) return undefined;
+  const history = view.lookup('REVISION', 'stack', status.stack).map(({ summary }) => summary);
+  const left = history.findLast((one) => one.restored !== targetRevision);
+  return left && left.revision > targetRevision && isVerified(left) ? left.revision : undefined;
 }
 
 /** No revision of the stack has worked as a whole, but the previous release of a service whose update is paused may have served visitors. */

@@ -206,6 +206,45 @@ test('the retry of a rollback that has left its domain down fails too, and still
   assert.doesNotMatch(await said(cluster, 'stack rollback shop 3', 7), /--with-data shop 3/);
 });
 
+test('after a failed rollback, the status leads back to the working revision, and keeps all writes', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy(shop(2));
+  cluster.programs.set('migrate:1', { step: (run) => run.exit(1, 'FATAL: password authentication failed') });
+  await said(cluster, 'stack rollback shop 1', 7);
+  cluster.host(2).disk.rows.set('shop_data', ['a', 'b']);
+  assert.match(
+    await said(cluster, 'status', 1),
+    /if\s+the\s+data\s+is\s+the\s+cause[^]*run: tsctl stack rollback shop 2\n/,
+  );
+  await said(cluster, 'stack rollback shop 2');
+  await cluster.wait(30_000);
+  await said(cluster, 'status');
+  assert.deepEqual(cluster.host(2).disk.rows.get('shop_data'), ['a', 'b']);
+});
+
+test('a fault soon after a migration does not advise setting writes aside', async (t) => {
+  const file = (release: number): object => {
+    const { services, ...rest } = shop(release) as { services: object };
+    return {
+      ...rest,
+      services: {
+        ...services,
+        web: site(`web:${release}`, {}, { depends_on: ['db', 'migrate'] }),
+        migrate: { image: `migrate:${release}`, depends_on: ['db'], deploy: { mode: 'replicated-job' } },
+      },
+    };
+  };
+  const cluster = await start(t, file(1));
+  cluster.visited.add('shop.test');
+  await cluster.deploy(file(2));
+  await cluster.wait(200_000);
+  cluster.programs.set('web:2', { respond: () => ({ status: 500, durationMs: 5 }) });
+  await cluster.wait(60_000);
+  const text = (await said(cluster, 'status', 1)).replaceAll(/\s+/g, ' ');
+  assert.match(text, /got a new release shortly before; .*tsctl stack history shop/);
+  assert.doesNotMatch(text, /--with-data/);
+});
+
 async function statusesOf(cluster: Installation): Promise<string[]> {
   const history: { revision: number; status: string }[] = JSON.parse(await cluster.tsctl('stack history -o json shop'));
   return history.toSorted((a, b) => a.revision - b.revision).map(({ status }) => status);
