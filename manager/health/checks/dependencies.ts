@@ -135,9 +135,9 @@ export function explain(
       needs: [],
     };
   const troubled = connections.filter(({ streak }) => streak.isFailing({ nowMs, isOpen: true }));
-  const failed = troubled.find(({ streak }) => !streak.hasRecovered)?.failed;
+  const { failed, port } = { ...troubled.find(({ streak }) => !streak.hasRecovered) };
   if (failed !== undefined) {
-    const outcome = failed.refused > 0 ? 'refuses connections' : 'does not answer';
+    const outcome = failed.refused > 0 ? `refuses connections to port ${port}` : `does not answer on port ${port}`;
     const needs = [need('node', failed.destination.nodeId), need('tasks', service.id)];
     return { finding: `${replicaClause(view, failed.destination)} ${outcome}`, needs };
   }

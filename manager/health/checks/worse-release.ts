@@ -41,6 +41,8 @@ interface Release {
   readonly changed: readonly Service[];
   readonly baseline: ComparisonBasis['baseline'];
   readonly switchedAtMs: number;
+  /** Earlier requests met another release, or the restarts of other services. */
+  readonly countsFromMs: number;
 }
 
 /** The requests to a release since its update, beside those to its predecessor. */
@@ -95,25 +97,29 @@ export function releaseWorse(history: RequestHistory): Check {
 /** The releases that a service's requests judge, if they began to serve within `ageMsMax`. The likelier cause comes first. */
 function releasesOf(view: View, service: Service | undefined, nowMs: number, ageMsMax: number): Release[] {
   if (service === undefined || service.stopped || domainOf(service) === undefined) return [];
-  const [own, ofStack] = [ownReleaseOf(service), stackReleaseOf(view, service, nowMs)];
+  const [own, ofStack] = [ownReleaseOf(view, service, nowMs), stackReleaseOf(view, service, nowMs)];
   const isOwnLatest = ofStack?.changed.some(({ id }) => id === service.id) === true;
   return (isOwnLatest ? [own, ofStack] : [ofStack, own]).flatMap((one) =>
     one !== undefined && Math.abs(nowMs - one.switchedAtMs) < ageMsMax ? one : [],
   );
 }
 
-function ownReleaseOf(service: Service): Release | undefined {
+function ownReleaseOf(view: View, service: Service, nowMs: number): Release | undefined {
   const { releases: [baseline] = [], switchedAtMs = 0 } = { ...service.lastBaseline };
   // A change that replaces no task, such as one of labels, resets the update's state and leaves the release as it is.
   if (baseline === undefined || !['UPDATE_COMPLETED', 'UPDATE_NONE'].includes(service.update.state)) return undefined;
-  return { release: releaseOf(service.spec), changed: [service], baseline, switchedAtMs };
+  const { changed = [] } = { ...stackChangeOf(view, service, nowMs) };
+  const companions = changed.some(({ id }) => id === service.id) ? changed : [];
+  const startedAtMs = service.update.state === 'UPDATE_COMPLETED' ? service.update.startedAtMs : switchedAtMs;
+  const countsFromMs = Math.max(startedAtMs, ...companions.map((one) => acceptedAtMsOf(view, one)));
+  return { release: releaseOf(service.spec), changed: [service], baseline, switchedAtMs, countsFromMs };
 }
 
 function stackReleaseOf(view: View, service: Service, nowMs: number): Release | undefined {
   const change = stackChangeOf(view, service, nowMs);
   if (change === undefined || change.baseline.outage !== undefined) return undefined;
   const switchedAtMs = Math.max(...change.changed.map((one) => acceptedAtMsOf(view, one)));
-  return switchedAtMs <= nowMs ? { ...change, switchedAtMs } : undefined;
+  return switchedAtMs <= nowMs ? { ...change, switchedAtMs, countsFromMs: switchedAtMs } : undefined;
 }
 
 /** When a service's release was accepted, and its restarts were over. Infinity if it has failed, which has an entry of its own, or is under way. */
@@ -130,14 +136,12 @@ function acceptedAtMsOf(view: View, { spec, specVersion, update, createdAtMs }: 
 function requestsOf(
   view: View,
   { id, spec }: Service,
-  { baseline, switchedAtMs, changed }: Release,
+  { baseline, switchedAtMs, countsFromMs }: Release,
   history: RequestHistory,
   nowMs: number,
 ): Requests {
-  // A task's version tells its own releases apart. Only the time does that for the services behind it.
-  const sinceMs = changed.every((one) => one.id === id) ? -Infinity : switchedAtMs;
   const [buckets, versions] = [
-    history.buckets(id).filter(({ atMs }) => atMs >= sinceMs),
+    history.buckets(id).filter(({ atMs }) => atMs >= countsFromMs),
     versionsOf(spec.task, view.tasksOfService(id)),
   ];
   const count = (fromMs: number, untilMs = Infinity): RequestCounts =>

@@ -517,7 +517,7 @@ test('a failing service names the replica that refuses it, and stands under no s
     await report(130, { flows: [] });
     await fail('web1');
     await report(15, { flows });
-    assert.equal(/it needs shop_db, whose replica .* refuses connections$/.test(entry().cause), isUsed);
+    assert.equal(/it needs shop_db, whose replica .* refuses connections to port \d+$/.test(entry().cause), isUsed);
     await fail('db1');
     await report(15, { flows });
     assert.equal(entry().causedBy, isUsed ? 'tasks-failing/db' : undefined);

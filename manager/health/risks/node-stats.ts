@@ -1,4 +1,5 @@
 import type { Node } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
 import { nameOf, unknown, type Check, type Context, type Verdict } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
 import { reportMsMax, type StatsReport } from '../facts/node-reports.ts';
@@ -9,7 +10,7 @@ import { isMember, riskDelays } from './risk.ts';
 export function nodeStatsCheck(
   { nodes }: Facts,
   kind: ProblemKind,
-  judge: (node: Node, report: StatsReport, context: Context) => Verdict,
+  judge: (node: Node, report: StatsReport, context: Context, view: View) => Verdict,
 ): Check {
   return {
     kind,
@@ -23,7 +24,8 @@ export function nodeStatsCheck(
       if (!isMember(node)) return { state: 'removed', cause: 'the node is no longer in the cluster' };
       if (node.status.state !== 'READY') return unknown;
       const last = nodes.freshStatsOf(nodeId, context.nowMs);
-      if (last !== undefined) return { ...judge(node, last.value, context), expiresAtMs: last.atMs + reportMsMax };
+      if (last !== undefined)
+        return { ...judge(node, last.value, context, view), expiresAtMs: last.atMs + reportMsMax };
       const silentAtMs = nodes.readyAtMsOf(nodeId) + reportMsMax;
       if (context.nowMs < silentAtMs) return { state: 'unknown', expiresAtMs: silentAtMs };
       // Name no node while none has reported, because the fault is then the leader's event bus and not the node's.

@@ -78,7 +78,7 @@ interface Filling {
 }
 
 function fillingCheck(facts: Facts, { kind, what, space, isLow }: Filling): Check {
-  return nodeStatsCheck(facts, kind, (node, _, { isOpen }) => {
+  return nodeStatsCheck(facts, kind, (node, _, { isOpen }, view) => {
     const history = facts.disks.historyOf(node.id, space);
     if (isLow(node.description)) return covered;
     if (history === undefined)
@@ -91,7 +91,8 @@ function fillingCheck(facts: Facts, { kind, what, space, isLow }: Filling): Chec
     const isSoon = leftMs <= (isOpen ? 2 : 1) * dayMs;
     if (!isSoon && last.freeInodes === undefined && share < (isOpen ? fullShare.end : fullShare.start)) {
       // A new leader has no trend yet, so it cannot tell that a risk which came from the trend is over.
-      const mayBeTrend = isOpen && growth === undefined && !history.wasFull;
+      const wasFull = history.wasFull || view.get('PROBLEM', `${kind}/${node.id}`)?.start.isRisk !== true;
+      const mayBeTrend = isOpen && growth === undefined && !wasFull;
       return mayBeTrend ? unknown : { state: 'ok', cause: `the ${what} has enough space again` };
     }
     const object = nameOf(node);

@@ -315,6 +315,21 @@ test('a rollback skips the revision of a release that the status has found worse
   assert.match(await cluster.tsctl('service ls'), /\bv1\b/);
 });
 
+test("a new nginx is not blamed for earlier errors, or for the app's restart in the same deploy", async (t) => {
+  const file = (image: string, environment = {}): object => ({
+    services: { nginx: { ...nginx, environment }, app: { image } },
+  });
+  const { cluster, answers, bootMs } = await start(t, file('v1'));
+  answers.set('v1', everyThird(500));
+  await cluster.wait(120_000);
+  answers.clear();
+  await deploy(cluster, file('v2', { STAGING: '1' }));
+  await cluster.wait(120_000);
+  bootMs.set('v3', 15_000);
+  assert.doesNotMatch((await deploy(cluster, file('v3'))).text, /is worse/);
+  await assertQuiet(cluster);
+});
+
 test('a slow start after `service update` is not a worse release', async (t) => {
   const { cluster, bootMs } = await start(t);
   bootMs.set('v2', 40_000);

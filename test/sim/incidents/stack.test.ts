@@ -160,6 +160,16 @@ for (const [before, share, expected] of [
     assert.deepEqual((await roots()).toSorted(), expected);
   });
 
+test('the alert of a full disk ends although a new leader has never seen it full', async (t) => {
+  const { cluster, alerts } = await start(t, { hasDisk: true });
+  cluster.server(2).mount('/srv/data', diskAt(1));
+  await cluster.wait(120_000);
+  cluster.server(2).mount('/srv/data', diskAt(0.1));
+  await cluster.skipDays(0);
+  await cluster.wait(600_000);
+  assert.deepEqual(alerts, ['started bind-filling node2', 'ended bind-filling node2']);
+});
+
 test("a dependency's update that failed long ago does not hide the site's new fault", async (t) => {
   const { cluster, state, roots } = await start(t);
   cluster.programs.set('db2', { step: (run) => run.exit(1) });
