@@ -233,7 +233,10 @@ test('the topology of a past moment has the objects of that moment, without thei
   t.after(() => topology.stop());
   await clock.advance(10_000);
   await store.update((tx) =>
-    tx.create('SERVICE', { id: 's', spec: { name: 'web', task: { container: { env: ['KEY=hunter2'] } } } }),
+    tx.create('SERVICE', {
+      id: 's',
+      spec: { name: 'web', task: { container: { env: ['KEY=hunter2'], networkMode: 'service:vpn' } } },
+    }),
   );
   await clock.advance(7200_000);
   await store.update((tx) => tx.remove('SERVICE', 's'));
@@ -243,6 +246,7 @@ test('the topology of a past moment has the objects of that moment, without thei
     snapshots.map(({ services }) => services[0]?.spec.name),
     [undefined, 'web', 'web', undefined],
   );
+  assert.equal(snapshots[1]?.services[0]?.spec.task.container.networkMode, 'service:vpn');
   assert.doesNotMatch(JSON.stringify(snapshots), /hunter2/);
   await assert.rejects(topology.at(at(-1), signal), { code: 'notFound', message: /history begins at/ });
   await drained();

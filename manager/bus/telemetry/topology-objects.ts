@@ -29,7 +29,10 @@ const projections: { readonly [K in TopologyKind]: (object: ObjectOfKind[K]) => 
       spec: {
         ...pick(service.spec, 'name', 'mode', 'replicas'),
         labels: pick(service.spec.labels, stackLabel),
-        task: { ...pick(service.spec.task, 'networks'), container: pick(service.spec.task.container, 'image') },
+        task: {
+          ...pick(service.spec.task, 'networks'),
+          container: pick(service.spec.task.container, 'image', 'networkMode'),
+        },
       },
     },
   }),
