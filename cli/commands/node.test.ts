@@ -101,7 +101,7 @@ describe('tsctl on other nodes', () => {
     assert.match(out, /✗ host2: the node is down/);
     assert.match(
       (await tsctl('network topology -o dot')).out,
-      /"host1\/shop_web\.1\.a+" -- "front" \[label="10\.0\.1\.3"\];/,
+      />✗ host1<[^]*>shop_front<.*>shop_web<[^]*>✗ host1: network shop_front: 10\.0\.1\.4/,
     );
   });
 

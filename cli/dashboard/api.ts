@@ -15,6 +15,7 @@ export interface Snapshot {
   readonly networks: readonly Network[];
   readonly services: readonly Service[];
   readonly tasks: readonly Task[];
+  readonly containers: readonly Container[];
   readonly tunnels: readonly Tunnel[];
   /** The length of the period before `atMs` that `flows` and `failedLookups` cover. */
   readonly windowMs: number;
@@ -59,7 +60,10 @@ export interface Service extends Named {
   readonly rollout: string;
   readonly ports: string;
   readonly domains: readonly string[];
+  /** The service's networks, or those of its `networkOwner`. */
   readonly networkIds: readonly string[];
+  /** The name of the service whose network namespace this one uses, through `network_mode: service:`. */
+  readonly networkOwner?: string | undefined;
   readonly labels: readonly string[];
   /** The running and desired task counts, absent for a job. `isGlobal` marks a global service, which cannot be scaled. */
   readonly replicas?: { readonly running: number; readonly wanted: number; readonly isGlobal: boolean } | undefined;
@@ -144,6 +148,15 @@ export interface Task extends Named {
   readonly health: Health;
   readonly message: string;
   readonly addresses: readonly string[];
+  /** The networks that the task was started with. Absent if it has none of its own, or they are not recorded. */
+  readonly networkIds?: readonly string[] | undefined;
+}
+
+/** A container that belongs to no service. */
+export interface Container extends Omit<Task, 'id' | 'serviceId'> {
+  readonly networkIds: readonly string[];
+  /** The published ports. Only the container's host knows them. */
+  readonly ports?: string | undefined;
 }
 
 /** The state of a tunnel between two hosts. Each pair has one tunnel for unencrypted networks and another for encrypted networks. */

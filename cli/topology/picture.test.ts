@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PathHealth } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { dotOf } from './dot.ts';
 import type { Host } from './model.ts';
 import { drawTopology, type PictureOptions } from './picture.ts';
 import { overviewOf } from './summary.ts';
@@ -103,10 +102,4 @@ test('a fault that every host has marks every host', () => {
   const nodeIds = numbers.map((number) => `n${number}`);
   const faults = [decode('OpenProblem', encode('OpenProblem', { title: 'drift', nodeIds }))];
   assert.equal(draw({}, { entries: [], faults }).match(/^✗ h\d+/gm)?.length, 20);
-});
-
-test('DOT draws a range of published ports as one node', () => {
-  const traffic = { flows: [], requests: [], warnings: [], sinceMs: 0, untilMs: 0 };
-  const dot = dotOf({ hosts: [hostOf(1, 0)], services: {} }, traffic);
-  assert.deepEqual(dot.match(/(?<=shape=cds,label=")[^"]+/g), ['80/tcp', '443/tcp', '8080-8081/tcp']);
 });

@@ -57,7 +57,7 @@ describe(
       snapshot = demoCluster({ faults: true, ...options });
       await page.goto('about:blank');
       await page.setViewportSize(size);
-      await page.goto(server?.url ?? '');
+      await page.goto(`${server?.url}#${options.cuts ? 'links' : 'map'}`);
       await page.locator('.node').first().waitFor();
     }
 

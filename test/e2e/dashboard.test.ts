@@ -109,7 +109,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     page.on('pageerror', (error) => errors.push(error.message));
     page.on('console', (message) => message.text().includes('Content Security Policy') && errors.push(message.text()));
     await page.goto(await urlOf(readOnly));
-    await page.locator('.node').first().waitFor();
+    await page.locator('.topology').waitFor();
   });
 
   after(async () => {
@@ -119,6 +119,14 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await tsctl(cluster, ['node', 'update', '--availability=active', 'h4']);
     await tsctl(cluster, ['stack', 'rm', '--volumes', '--force', 'map']);
     await closeCluster(cluster);
+  });
+
+  it('opens with the hosts and the networks of the services, as `network topology -o dot` draws them', async () => {
+    const band = page.getByLabel('network map_default');
+    for (const name of ['map_client on h4', 'map_db on h4', 'map_server on h5'])
+      await band.getByLabel(new RegExp(`^${name}: .*, ok$`)).waitFor();
+    const dot = await tsctl(cluster, ['network', 'topology', '-o', 'dot', 'stack/map']);
+    assert.match(dot, />h4<[^]*>h5<[^]*>map_default<.*>client<.*\n.*>db<.*\n.*>server</);
   });
 
   it('shows a scale-up without moving the service', async () => {

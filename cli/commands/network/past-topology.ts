@@ -11,11 +11,17 @@ import { localTime, parseHistoryTime } from './history-time.ts';
 /** Extends the `--at` time to the end of its second, so that the start time that `network outages` prints falls within that outage. */
 const restOfSecondMs = 999;
 
-/** The topology for `--at`, the records that it is made from, and the hosts without path measurements. */
-export async function readPastTopology(
-  context: Context,
-  time: string,
-): Promise<{ topology: Topology; snapshot: TopologySnapshot; unmeasured: string[] }> {
+/** The topology for `--at`, and the records that it is made from. */
+export interface Past {
+  readonly topology: Topology;
+  readonly snapshot: TopologySnapshot;
+  /** The outages at that time, with only the paths that failed then. */
+  readonly outages: readonly NetworkOutage[];
+  /** The hosts without path measurements. */
+  readonly unmeasured: string[];
+}
+
+export async function readPastTopology(context: Context, time: string): Promise<Past> {
   const atMs = parseHistoryTime('--at', time, context.io.clock.now());
   if (atMs > context.io.clock.now()) throw new AppError('invalid', `--at: ${localTime(atMs)} is in the future`);
   const control = await context.control();
@@ -34,7 +40,12 @@ export async function readPastTopology(
   if (unmeasured.length > 0) {
     note(context.io, `warning: no path measurements for that time from ${unmeasured.join(', ')}`);
   }
-  return { topology: pastTopology(snapshot, outages), snapshot, unmeasured };
+  const current = outages.map((outage) => ({ ...outage, paths: pathsAt(outage, snapshot.atMs) }));
+  return { topology: pastTopology(snapshot, outages), snapshot, outages: current, unmeasured };
+}
+
+function pathsAt({ paths }: NetworkOutage, atMs: number): NetworkOutage['paths'] {
+  return paths.filter(({ startMs, endMs }) => startMs <= atMs + restOfSecondMs && atMs <= (endMs || Infinity));
 }
 
 /**
@@ -91,11 +102,9 @@ export function pastTopology(snapshot: TopologySnapshot, outages: readonly Netwo
   };
 }
 
-function describeOutage({ paths, state }: NetworkOutage, { id }: Node, atMs: number): string[] {
-  const failing = paths.filter(
-    ({ nodeId, peerNodeId, startMs, endMs }) =>
-      [nodeId, peerNodeId].includes(id) && startMs <= atMs + restOfSecondMs && atMs <= (endMs || Infinity),
-  );
+function describeOutage(outage: NetworkOutage, { id }: Node, atMs: number): string[] {
+  const { state } = outage;
+  const failing = pathsAt(outage, atMs).filter(({ nodeId, peerNodeId }) => [nodeId, peerNodeId].includes(id));
   if (failing.length === 0) return [];
   const peers = failing.map((path) => (path.nodeId === id ? path.peerHostname : path.hostname));
   const startMs = Math.min(...failing.map((path) => path.startMs));

@@ -4,7 +4,7 @@ import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
 import { runTsctl } from '../../testing/run-tsctl.ts';
-import { dotOf } from '../../topology/dot.ts';
+import { trafficSection } from './topology-sections.ts';
 import { drawTraffic, TrafficTotals } from './topology-traffic.ts';
 
 process.env['TZ'] = 'UTC';
@@ -61,12 +61,17 @@ test('adds up tasks and outside clients, and shows denials and the requests of t
   assert.ok(drawTraffic(traffic, false, 60).every(({ length }) => length <= 60));
 });
 
-test('DOT has an arrow for each flow, red if it failed', () => {
-  const dot = dotOf({ hosts: [], services: {} }, traffic);
-  assert.match(dot, /"traffic web" -- "traffic db" \[dir=forward,color=blue,label="5432\/tcp\\n2 connections, 0B"\]/);
-  assert.match(dot, /"traffic job" -- "traffic db" \[dir=forward,color=red,.*denied by allow-from of db/);
-  assert.match(dot, /"traffic web" -- "traffic cahce" \[dir=forward,color=red,label="dns\\n4 SERVFAIL"/);
-  assert.match(dot, /"traffic ingress proxy" -- "traffic web" .*10 requests/);
+test('DOT lists each flow, and first those that failed', () => {
+  assert.deepEqual(
+    trafficSection(traffic).lines.map(({ health, text }) => `${health}: ${text}`),
+    [
+      'failed: ingress proxy → web: 10 requests, 2 failed',
+      'failed: job → db 5432/tcp: denied by allow-from of db',
+      'failed: web → cahce dns: 4 SERVFAIL',
+      'ok: external → web 80/tcp: 0B',
+      'ok: web → db 5432/tcp: 0B',
+    ],
+  );
 });
 
 test('of many flows, those that failed and the largest are drawn', () => {

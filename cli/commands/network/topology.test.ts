@@ -140,7 +140,7 @@ test("a project's short names work in its directory, unless an object has that f
 test('every format is narrowed, and the JSON of the whole topology has no new key', async () => {
   for (const format of ['wide', 'json', 'yaml', 'dot']) {
     const text = await show(small, `blog -o ${format}`, piped);
-    assert.match(text, /^0 [^]*blog_web\.2/);
+    assert.match(text, format === 'dot' ? /^0 [^]*blog_default[^]*>web</ : /^0 [^]*blog_web\.2/);
     assert.doesNotMatch(text, /shop_(web|api|db|front)|8080\/tcp/);
   }
   const json = async (name: string): Promise<Record<string, unknown[]>> =>

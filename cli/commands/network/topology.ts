@@ -6,7 +6,6 @@ import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal, print } from '../../base/io.ts';
 import { yamlOf } from '../../output/list.ts';
 import { printDrawing, type Paint } from '../../output/paint.ts';
-import { dotOf } from '../../topology/dot.ts';
 import type { Topology } from '../../topology/model.ts';
 import { drawPart } from '../../topology/part/draw-part.ts';
 import { entryTest, narrowTopology, selectPart, trafficFilter } from '../../topology/part/select-part.ts';
@@ -19,11 +18,10 @@ import { subnetsOf } from '../../topology/subnets.ts';
 import { overviewOf } from '../../topology/summary.ts';
 import { drawEntries } from '../shared/draw-status.ts';
 import { isOfNetwork, isOfUnderlay, listIfKnown, noteEntries } from '../shared/problems.ts';
-import { readPastTopology } from './past-topology.ts';
+import { readPastTopology, type Past } from './past-topology.ts';
+import type { PictureInput } from './topology-picture.ts';
 import { resolveSubject, withAlternative } from './topology-subject.ts';
 import { drawTraffic, readTraffic } from './topology-traffic.ts';
-
-type Past = Awaited<ReturnType<typeof readPastTopology>>;
 
 export function topologyCommand(context: Context): Command {
   return new Command('topology')
@@ -54,7 +52,7 @@ async function showWhole(context: Context, output: string, past: Past | undefine
   const document = { ...topology, traffic, ...(list && { problems }) };
   if (output === 'json') print(io, JSON.stringify(document, undefined, 2));
   else if (output === 'yaml') print(io, await yamlOf(document));
-  else if (output === 'dot') print(io, dotOf(topology, traffic, faults));
+  else if (output === 'dot') await printDot(context, { topology, traffic, past, listed: list?.all });
   else {
     const columns = columnsOf(io.stdout);
     const isPiped = output !== 'wide' && !isTerminal(io.stdout);
@@ -97,7 +95,7 @@ async function showPart(context: Context, reference: Reference, output: string, 
   const document = { subject, tasks, tunnels, faults, ...narrowed, traffic, ...(list && { problems }) };
   if (output === 'json') print(io, JSON.stringify(document, undefined, 2));
   else if (output === 'yaml') print(io, await yamlOf(document));
-  else if (output === 'dot') print(io, dotOf(narrowed, traffic, problems.filter(isOfUnderlay), faults));
+  else if (output === 'dot') await printDot(context, { topology, traffic, past, listed: list?.all, subject });
   else {
     const columns = columnsOf(io.stdout);
     const isWide = output === 'wide' || !isTerminal(io.stdout);
@@ -121,6 +119,12 @@ async function showPart(context: Context, reference: Reference, output: string, 
   context.exitCode = faults.length > 0 || problems.some(isOfUnderlay) ? 1 : 0;
 }
 
+async function printDot(context: Context, input: PictureInput): Promise<void> {
+  // Imported here, so that the other formats do not load the dashboard's model.
+  const { drawDot } = await import('./topology-picture.ts');
+  print(context.io, await drawDot(context, input));
+}
+
 /** Reads the hosts while `other` is pending, and removes the progress line as soon as either fails. */
 function readTopologyWith<T>(context: Context, past: Past | undefined, other: Promise<T>): Promise<[Topology, T]> {
   const schedule = new Schedule(context.io);
@@ -133,14 +137,14 @@ async function listNodes(context: Context, past: Past | undefined): Promise<read
   return past?.snapshot.nodes ?? (context.hasManager ? (await context.control()).list('NODE') : []);
 }
 
-/** The network's entries of the leader's list. Undefined for a past time, and without a manager. */
+/** The network's entries of the leader's list, and `all` of its problems. Undefined for a past time, and without a manager. */
 async function readList(
   context: Context,
   { atMs, hosts }: Topology,
-): Promise<Record<'problems' | 'risks', OpenProblem[]> | undefined> {
+): Promise<Record<'problems' | 'risks' | 'all', OpenProblem[]> | undefined> {
   if (atMs !== undefined || hosts.every(({ nodeId }) => nodeId === undefined)) return undefined;
   const { problems, risks } = await listIfKnown(context);
-  return { problems: problems.filter(isOfNetwork), risks: risks.filter(isOfNetwork) };
+  return { problems: problems.filter(isOfNetwork), risks: risks.filter(isOfNetwork), all: problems };
 }
 
 function drawListed(

@@ -1,4 +1,3 @@
-import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/health/telemetry.ts';
 import { asJudged } from '../../../proto/model/routes/route-verdict.ts';
@@ -10,15 +9,17 @@ import { watchLive, type Live } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { explainTelemetryError } from '../../legacy/managers.ts';
 import { withMissingVerdicts } from '../../legacy/route-verdicts.ts';
-import type { Health, History, LogLine, Outage, Problem, ProblemList, Service, Snapshot } from '../api.ts';
+import type { History, LogLine, Outage, ProblemList, Service, Snapshot } from '../api.ts';
 import type { TracedPath, TraceRequest, Usage, UsageQuery } from '../api.ts';
 import type { Query, Source, Tables } from '../routes.ts';
 import type { Domain, FloatingIp, LogBatch, LogQuery, Resources, Timeline, Volumes } from '../tables-api.ts';
 import { byName } from '../view/text.ts';
+import { describeContainers } from './containers.ts';
 import { describeDomain, describeFloatingIp } from './domains.ts';
 import { Feeds } from './feeds.ts';
 import { readLog, searchLog } from './log-search.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
+import { describeProblem } from './problems.ts';
 import { resourcesOf } from './resources.ts';
 import { recentLogs, recentReports } from './streams.ts';
 import { describeTimeline } from './timeline.ts';
@@ -112,6 +113,7 @@ export class ClusterSource implements Source, Tables {
       networks: described.networks,
       services: withRequests(services, stats, shownMs),
       tasks,
+      containers: describeContainers(objects.endpoints, hosts, stats, shownMs),
       ...traffic,
       warnings: warnings.length > 0 || lacksQuorum ? warnings : traffic.warnings,
       lacksQuorum,
@@ -283,12 +285,6 @@ export class ClusterSource implements Source, Tables {
 function ifTooOld(error: unknown): undefined {
   if (toAppError(error).code !== 'unsupported') throw error;
   return undefined;
-}
-
-const healthOfSeverity: Readonly<Record<string, Health>> = { critical: 'failed', risk: 'unknown' };
-
-function describeProblem(problem: OpenProblem): Problem {
-  return { ...problem, health: healthOfSeverity[problem.severity] ?? 'degraded' };
 }
 
 function describeOutage({ startMs, endMs, state, paths, impacts }: NetworkOutage): Outage {

@@ -45,7 +45,13 @@ function describe(labels: Record<string, string>, ofA: FlowInput[], ofB: FlowInp
   const reports = Object.entries({ a: ofA, b: ofB }).map(([nodeId, flows]) =>
     decode('NodeReport', encode('NodeReport', { nodeId, endMs: 5000, flows })),
   );
-  const model = modelOf({ context: '', atMs: 0, ...describeObjects(objects, 0), ...describeTraffic(reports, objects) });
+  const model = modelOf({
+    containers: [],
+    context: '',
+    atMs: 0,
+    ...describeObjects(objects, 0),
+    ...describeTraffic(reports, objects),
+  });
   assert.ok(model.flows.every(({ from }) => from.hostId === 'a'));
   return model.connections.map(connectionEntry).map(({ mark, health, detail }) => `${mark ?? health}: ${detail}`);
 }

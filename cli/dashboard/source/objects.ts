@@ -37,6 +37,7 @@ export function describeObjects(
   const downIds = new Set(objects.nodes.filter(({ status }) => status.state === 'DOWN').map(({ id }) => id));
   const endpoints = Map.groupBy(objects.endpoints, ({ taskId }) => taskId);
   const stored = Map.groupBy(objects.tasks, ({ serviceId }) => serviceId);
+  const byName = new Map(objects.services.map((service) => [service.spec.name, service]));
   const rows = objects.services
     .filter(({ removing }) => !removing)
     .map((service) => ({
@@ -59,7 +60,7 @@ export function describeObjects(
     services: rows.map(({ service, tasks }) => {
       const all = stored.get(service.id) ?? [];
       const job = isJob(service.spec.mode) && !objects.isRecorded ? jobOf(service, all, nowMs) : undefined;
-      return { ...describeService(service, tasks, all), job };
+      return { ...describeService(service, tasks, all), ...networksOf(service, byName, objects.networks), job };
     }),
     tasks: rows.flatMap(({ service, tasks }) =>
       tasks.map(({ task, ...status }) => ({
@@ -68,9 +69,31 @@ export function describeObjects(
         serviceId: service.id,
         hostId: task.nodeId,
         addresses: (endpoints.get(task.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean),
+        ...(task.spec.networks.length > 0 && { networkIds: task.spec.networks.map(({ network }) => network) }),
         ...status,
       })),
     ),
+  };
+}
+
+/** Follows `network_mode: service:` to the service that owns the network namespace. */
+function networksOf(
+  service: Service,
+  byName: ReadonlyMap<string, Service>,
+  networks: readonly Network[],
+): Pick<api.Service, 'networkIds' | 'networkOwner'> {
+  const chain = new Set([service]);
+  for (const { spec } of chain) {
+    const next = byName.get(/^service:(.+)/.exec(spec.task.container.networkMode)?.[1] ?? '');
+    if (next !== undefined) chain.add(next);
+  }
+  const { name, task } = ([...chain].at(-1) ?? service).spec;
+  return {
+    networkIds:
+      task.container.networkMode === 'none'
+        ? networks.filter(({ spec }) => spec.name === 'none').map(({ id }) => id)
+        : task.networks.map(({ network }) => network),
+    ...(chain.size > 1 && { networkOwner: name }),
   };
 }
 
@@ -150,7 +173,7 @@ function describeService(
   service: Service,
   tasks: readonly (RatedTask & Pick<api.Task, 'state'>)[],
   stored: readonly Task[],
-): api.Service {
+): Omit<api.Service, 'networkIds'> {
   const { spec, update } = service;
   const wanted = isGlobal(spec.mode) ? new Set(tasks.map(({ task }) => task.nodeId)).size : spec.replicas;
   const good = tasks.filter(({ health }) => health === 'ok');
@@ -175,11 +198,10 @@ function describeService(
     ports: service.ports
       .map(
         (port) =>
-          `${port.publishedPort === 0 ? 'any' : formatPorts(port, 'publishedPort')} → ${formatPorts(port, 'targetPort')}/${words(port.protocol)}`,
+          `${port.hostIp ? `${port.hostIp}:` : ''}${port.publishedPort === 0 ? 'any' : formatPorts(port, 'publishedPort')} → ${formatPorts(port, 'targetPort')}/${words(port.protocol)}`,
       )
       .join(', '),
     domains: domainOf(service)?.routes.map(formatRoute) ?? [],
-    networkIds: spec.task.networks.map(({ network }) => network),
     labels: Object.entries(spec.labels).map(([key, value]) => `${key}=${isVisibleLabel(key) ? value : hidden}`),
     replicas: isJob(spec.mode) ? undefined : { running, wanted, isGlobal: isGlobal(spec.mode) },
     autoscale: autoscaleOf(service),

@@ -18,7 +18,7 @@ import type { StoredObjects } from './objects.ts';
 type Traffic = Pick<api.Snapshot, 'tunnels' | 'windowMs' | 'flows' | 'failedLookups' | 'warnings'>;
 type Services = ReadonlyMap<string, Service>;
 
-const pathHealth: Readonly<Record<string, api.Health>> = {
+export const pathHealth: Readonly<Record<string, api.Health>> = {
   up: 'ok',
   'mtu-blackhole': 'degraded',
   lossy: 'degraded',

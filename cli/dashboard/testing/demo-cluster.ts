@@ -8,6 +8,8 @@ export interface DemoOptions {
   readonly hosts?: number | undefined;
   /** Adds a crash loop, failing requests, refused connections, denials, rollouts and a scheduled job. */
   readonly faults?: boolean | undefined;
+  /** Gives each stack a second network for its back end. */
+  readonly backNetworks?: boolean | undefined;
   /** Links that are down, such as `h1 h2`. */
   readonly cuts?: readonly string[] | undefined;
 }
@@ -62,7 +64,25 @@ export function demoCluster(options: DemoOptions): Snapshot {
     tasks: members.flatMap(({ tasks }) => tasks),
     flows: flowsOf(members),
   };
-  return faults ? withFaults(snapshot, members) : snapshot;
+  const attached = options.backNetworks ? withBackNetworks(snapshot) : snapshot;
+  return faults ? withFaults(attached, members) : attached;
+}
+
+/** Only `web` and `api` stay on the default network, and all but `web` join the new one. */
+function withBackNetworks({ networks, services, ...rest }: Snapshot): Snapshot {
+  const back = networks.map((network, index) => ({
+    ...network,
+    id: `${network.id}_back`,
+    name: `${network.name.replace(/_default$/, '')}_back`,
+    subnets: [`10.1.${index}.0/24`],
+  }));
+  const idsOf = ({ labels, networkIds: [id = ''] }: Service): string[] =>
+    labels.includes('tier=web') ? [id] : labels.includes('tier=api') ? [id, `${id}_back`] : [`${id}_back`];
+  return {
+    ...rest,
+    networks: [...networks.map((network) => ({ ...network, encrypted: false })), ...back],
+    services: services.map((service) => ({ ...service, networkIds: idsOf(service) })),
+  };
 }
 
 /** Repeats the names with a number once they are used up. */

@@ -26,6 +26,7 @@ const snapshot = demoCluster({
   stacks: numberOf(stacks),
   hosts: numberOf(hosts),
   faults,
+  backNetworks: true,
   cuts: cut,
 });
 const source = demoSource(() => snapshot);

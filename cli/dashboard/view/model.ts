@@ -150,7 +150,11 @@ export function describeTunnel(tunnel: Tunnel | undefined): string {
     case 'failed':
       return 'down';
     case 'degraded':
-      return tunnel.blackHole ? 'MTU black hole' : `${Math.round(tunnel.loss * 100)}% loss`;
+      return tunnel.blackHole
+        ? 'MTU black hole'
+        : tunnel.loss > 0
+          ? `${Math.round(tunnel.loss * 100)}% loss`
+          : 'packet loss';
     case 'ok':
       return tunnel.rttMs === undefined ? 'up' : latency(tunnel.rttMs);
     default:

@@ -12,11 +12,14 @@ function problem(kind: string, fields: Partial<Problem> = {}): Problem {
   return { id: kind, kind, ...text, health: 'degraded', sinceMs: 0, serviceIds: [], nodeIds: [], ...fields };
 }
 
-test('the badge of the map counts every problem, and those of the links and the hosts count only their own', () => {
+test('the badge of the topology counts every problem, and those of the links and the hosts count only their own', () => {
   const others = [problem('crash-loop', { serviceIds: ['web'] }), problem('backup-failed')];
   const disk = problem('disk-low', { nodeIds: ['a'], health: 'failed' });
-  const { map, links, hosts } = badgesOf([...others, disk], []);
-  assert.deepEqual([map?.text, map?.health, links, hosts?.title], ['3', 'failed', undefined, '1 host problem']);
+  const { topology, links, hosts } = badgesOf([...others, disk], []);
+  assert.deepEqual(
+    [topology?.text, topology?.health, links, hosts?.title],
+    ['3', 'failed', undefined, '1 host problem'],
+  );
   assert.equal(badgesOf([disk, problem('link-down', { nodeIds: ['a', 'b'] })], []).links?.title, '1 link problem');
   assert.deepEqual(badgesOf([], []), {});
 });

@@ -121,11 +121,11 @@ export interface Badge {
   readonly health: Health;
 }
 
-/** The badges of the tabs. That of the map counts every problem, as the panel does. The others count the problems that colour a link or a host. */
+/** The badges of the tabs. That of the topology counts every problem, as the panel does. The others count the problems that colour a link or a host. */
 export function badgesOf(problems: readonly Problem[], hosts: readonly Named[]): Partial<Record<string, Badge>> {
   const ofHosts = new Set(hosts.flatMap((host) => ofHost(problems, host)));
   const tabs = [
-    ['map', 'problem', problems],
+    ['topology', 'problem', problems],
     ['links', 'link problem', problems.filter((one) => selectionOf(one)?.kind === 'tunnels')],
     ['hosts', 'host problem', problems.filter((one) => ofHosts.has(one) || selectionOf(one)?.kind === 'host')],
   ] as const;

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { viewOf, type Selection } from '../view/graph.ts';
 import { modelOf } from '../view/model.ts';
-import { selectionOf, withoutQuorumEntry } from '../view/problems.ts';
+import { withoutQuorumEntry } from '../view/problems.ts';
 import { search } from '../view/search.ts';
 import { capitalized, clockTime } from '../view/text.ts';
 import { ActionButtons, type Intent } from './action-buttons.tsx';
@@ -21,6 +21,7 @@ import { TimelineTable } from './tables/timeline.tsx';
 import { VolumeTable } from './tables/volumes.tsx';
 import { useTheme } from './theme.ts';
 import { dayMs, TimeSlider } from './time-slider.tsx';
+import { Topology } from './topology/topology.tsx';
 import { useKeys } from './use-keys.ts';
 import { useRequest } from './use-request.ts';
 
@@ -83,15 +84,12 @@ export function App(): VNode {
   const reveal = (next: Selection): void => {
     select(next);
     const isOutside = model?.services.some((one) => 'id' in next && one.id === next.id && one.stack !== stack);
-    if (isMap(view) || !('id' in next)) navigate({ view: mapOf[viewOf(next)], stack: isOutside ? undefined : stack });
+    const staysInView = view === 'topology' && next.kind !== 'connections' && next.kind !== 'peer';
+    if (isMap(view) || !('id' in next))
+      navigate({ view: staysInView ? view : mapOf[viewOf(next)], stack: isOutside ? undefined : stack });
   };
   const onStack = (next: string | undefined): void => navigate({ view, stack: next, sort: route.sort });
   useKeys({ Escape: () => select() });
-  // Unless the URL names a view, open the map that shows the first problem.
-  useLayoutEffect(() => {
-    const first = problems?.[0] && selectionOf(problems[0]);
-    if (first && location.hash === '') navigate({ view: mapOf[viewOf(first)] }, 'replace');
-  }, [listed.isLoading]);
   useLayoutEffect(() => select(), [isMap(view) || view]);
 
   const content = (page: Page): VNode => {
@@ -105,14 +103,14 @@ export function App(): VNode {
         </>
       );
     }
+    const shown = { model: page.model, stack, selection, results, pastMs: atMs && page.model.atMs, onSelect: select };
     return (
       <>
-        <ClusterMap
-          {...{ model: page.model, stack, onStack, selection, results, theme }}
-          view={view === 'links' ? 'hosts' : 'services'}
-          pastMs={atMs && page.model.atMs}
-          onSelect={select}
-        />
+        {view === 'topology' ? (
+          <Topology {...shown} />
+        ) : (
+          <ClusterMap {...{ ...shown, onStack, theme }} view={view === 'links' ? 'hosts' : 'services'} />
+        )}
         {panel}
       </>
     );

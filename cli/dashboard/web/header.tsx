@@ -25,7 +25,7 @@ interface HeaderProps {
 }
 
 const shortcuts = {
-  '1 to 8': 'Switch the view',
+  '1 to 9': 'Switch the view',
   's, h': 'Map of services, links between hosts',
   '/': 'Search',
   'Tab, Enter': 'Move between boxes and edges, open one',

@@ -1,12 +1,22 @@
 import { useEffect, useState } from 'preact/hooks';
 
-export const views = ['map', 'links', 'services', 'hosts', 'volumes', 'domains', 'logs', 'timeline'] as const;
+export const views = [
+  'topology',
+  'map',
+  'links',
+  'services',
+  'hosts',
+  'volumes',
+  'domains',
+  'logs',
+  'timeline',
+] as const;
 export type View = (typeof views)[number];
 
 export const mapOf = { services: 'map', hosts: 'links' } as const;
 
-export function isMap(view: View): view is 'map' | 'links' {
-  return view === 'map' || view === 'links';
+export function isMap(view: View): view is 'topology' | 'map' | 'links' {
+  return view === 'topology' || view === 'map' || view === 'links';
 }
 
 /** The page's address, such as `#logs?stack=shop&service=shop_web`. A fragment never reaches the server. */
@@ -28,7 +38,7 @@ function currentRoute(): Route {
   const [, name, query] = /^#([^?]*)(.*)$/.exec(location.hash) ?? [];
   const parameters = new URLSearchParams(query);
   const pairs = keys.map((key) => [key, parameters.get(key) ?? undefined] as const);
-  return { ...Object.fromEntries(pairs), view: views.find((view) => view === name) ?? 'map' };
+  return { ...Object.fromEntries(pairs), view: views.find((view) => view === name) ?? 'topology' };
 }
 
 export function hrefOf(route: Route): string {

@@ -20,6 +20,8 @@ interface PanelProps {
   readonly onClose: () => void;
 }
 
+const maps = '.map, .topology';
+
 export function Panel(props: PanelProps): VNode {
   const { page, selection, results, onClose } = props;
   const panel = useRef<HTMLElement>(null);
@@ -31,7 +33,7 @@ export function Panel(props: PanelProps): VNode {
     panel.current?.scrollTo(0, 0);
     panel.current?.focus();
     return () => {
-      if (opener instanceof HTMLElement && opener.closest('.map') && !document.activeElement?.closest('.map'))
+      if (opener instanceof HTMLElement && opener.closest(maps) && !document.activeElement?.closest(maps))
         opener.focus();
     };
   }, [key]);
@@ -122,7 +124,7 @@ function Overview(props: PanelProps): VNode {
       <EntryList title="Failing traffic" entries={failing.map(connectionEntry)} onOpen={page.reveal} />
       <EntryList title="Denied by policy" entries={denied.map(connectionEntry)} onOpen={page.reveal} />
       <EntryList title="Rollouts" entries={rollouts} onOpen={page.reveal} />
-      <p class="hint">Click a line to trace it, or a box for details.</p>
+      <p class="hint">Click a service or a host for details, or a connection to trace it.</p>
       <div class="resolved">
         <EntryList title="Resolved outages" entries={outages.map(outageEntry)} onOpen={openOutage} />
       </div>
