@@ -77,10 +77,11 @@ interface Attachment extends Member {
   readonly network: Network;
 }
 
-/** About how many characters fit beside the dashboard's panel on a screen of 1280 pixels. */
-const widthMax = 108;
+/** The space beside the dashboard's panel on a screen of 1280 pixels. */
+const widthMaxPx = 866;
+/** The usual widths of a character, of the padding of a cell, of a row's note and of a host's address. */
+const px = { bold: 8.5, plain: 6.5, padding: 20, note: 50, address: 90 };
 const lengthsMax = { host: 18, network: 20, member: 20, chip: 14, published: 26 };
-const addressLength = 12;
 const publishedMax = 3;
 const noHost = 'no host';
 /** Stands for the bridge of a service without networks, and for the networks of which only a container's own host knows. */
@@ -89,20 +90,39 @@ const hostLocal: Network = { id: '', name: 'host-local', driver: '', subnets: []
 export function pictureOf(model: Model, subject?: Subject): Picture {
   const attachments = attachmentsOf(model, subject);
   const compact = arrange(model, subject, attachments, true);
-  return namedWidthOf(compact) > widthMax ? compact : arrange(model, subject, attachments, false);
+  return namedWidthOf(compact) > widthMaxPx ? compact : arrange(model, subject, attachments, false);
 }
 
-/** The characters that a line needs if chips have names. States do not count, so that a fault does not change the picture's form. */
+/** Estimates the width in pixels if chips have names. States do not count, so that a fault does not change the picture's form. */
 function namedWidthOf({ columns, bands }: Picture): number {
-  const longest = (texts: readonly string[]): number => texts.reduce((max, { length }) => Math.max(max, length), 0);
+  const widthOf = (texts: readonly string[], characterPx: number): number =>
+    characterPx * texts.reduce((max, { length }) => Math.max(max, length), 0) + px.padding;
   const rows = bands.flatMap((band) => band.rows);
-  const member = longest(rows.map(({ label }) => label));
-  const chip = Math.min(member, lengthsMax.chip) + ' ×2'.length;
-  const hosts = columns
-    .filter(({ selection }) => selection)
-    .map(({ label }) => Math.max(label.length, chip, addressLength));
-  const network = longest(bands.flatMap(({ label, notes }) => [label, ...notes]));
-  return network + member + longest(rows.flatMap(({ published }) => published)) + hosts.reduce((a, b) => a + b, 0);
+  const members = rows.map(({ label }) => label);
+  const chip = widthOf(
+    members.map((label) => label.slice(0, lengthsMax.chip)),
+    px.plain,
+  );
+  return [
+    Math.max(
+      widthOf(
+        bands.map(({ label }) => label),
+        px.bold,
+      ),
+      widthOf(
+        bands.flatMap(({ notes }) => notes),
+        px.plain,
+      ),
+    ),
+    widthOf(members, px.bold) + px.note,
+    widthOf(
+      rows.flatMap(({ published }) => published),
+      px.plain,
+    ),
+    ...columns
+      .filter(({ selection }) => selection)
+      .map(({ label }) => Math.max(widthOf([label], px.bold), chip, px.address)),
+  ].reduce((sum, width) => sum + width);
 }
 
 function arrange(
