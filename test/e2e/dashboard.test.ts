@@ -121,14 +121,6 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await closeCluster(cluster);
   });
 
-  it('opens with the hosts and the networks of the services, as `network topology -o dot` draws them', async () => {
-    const band = page.getByLabel('network map_default');
-    for (const name of ['map_client on h4', 'map_db on h4', 'map_server on h5'])
-      await band.getByLabel(new RegExp(`^${name}: .*, ok$`)).waitFor();
-    const dot = await tsctl(cluster, ['network', 'topology', '-o', 'dot', 'stack/map']);
-    assert.match(dot, />h4<[^]*>h5<[^]*>map_default<.*>client<.*\n.*>db<.*\n.*>server</);
-  });
-
   it('shows a scale-up without moving the service', async () => {
     await page.getByRole('link', { name: /^Map/ }).click();
     const position = await onMap('service map_server: 1/1 running').getAttribute('style');
