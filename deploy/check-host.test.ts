@@ -20,10 +20,17 @@ interface Differences {
   /** An option that the configuration does not mention. */
   readonly omitted?: string;
   readonly agentConfig?: string;
+  /** Whether the host is in a user namespace of its own, as an unprivileged container is. */
+  readonly isUnprivileged?: boolean;
+  /** More shell code to run before the script. */
+  readonly prelude?: string;
 }
 
 /** Runs the script as on a host with Debian 13's kernel and all programs. */
-function check({ without, omitted, agentConfig = '' }: Differences, ...args: string[]): string {
+function check(
+  { without, omitted, agentConfig = '', isUnprivileged, prelude = '' }: Differences,
+  ...args: string[]
+): string {
   const input = readConfig('linux-config-6.12/config.amd64_none_cloud-amd64.xz').replaceAll(
     /^(\w+)=.*/gm,
     (line, option: string) => (without.includes(option) ? `# ${option} is not set` : option === omitted ? '' : line),
@@ -34,9 +41,10 @@ function check({ without, omitted, agentConfig = '' }: Differences, ...args: str
     command() { [[ " $WITHOUT nft_reject_netdev " != *" $2 "* ]]; }
     sync() { command -v GNU && echo "sync (GNU coreutils)" || echo "sync (uutils coreutils)"; }
     modprobe() { command "$@"; }
+    ${prelude}
     source "$0" 2>&1`;
   const env = { ...process.env, WITHOUT: without.join(' '), AGENT_CONFIG: agentConfig };
-  const command = ['--mount', 'bash', '-ec', host, script, ...args];
+  const command = [...(isUnprivileged ? ['--map-root-user'] : []), '--mount', 'bash', '-ec', host, script, ...args];
   const { stdout, stderr, status } = spawnSync('unshare', command, { input, env, encoding: 'utf8' });
   return `${stdout}${stderr}exit ${status}`;
 }
@@ -106,6 +114,26 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
     }
     const { status, isAdvice } = findingWithout('nft');
     assert.deepEqual([status, isAdvice], ['warning', undefined]);
+  });
+
+  describe('in an unprivileged container', () => {
+    const loads = (rule: string): boolean =>
+      spawnSync('unshare', ['--map-root-user', '--net', 'nft', `table ip t { chain c { ${rule}; }; }`]).status === 0;
+    const denied =
+      /^missing-feature without the permission to rewrite packets with nftables, this host cannot run containers on overlay networks with the layout "compose", .*LXC.*\nexit 0$/;
+
+    it('agrees with the kernel on whether nftables may rewrite packets', () => {
+      assert.ok(loads('accept'));
+      const output = check({ without: [], isUnprivileged: true }, '--list');
+      assert.match(output, loads('ip daddr set 192.0.2.7') ? /^exit 0$/ : denied);
+    });
+
+    it('shows a refusal in doctor, and draws no conclusion if nft does not work at all', () => {
+      const refusing = check({ without: [], prelude: 'unshare() { [[ $* != *" set "* ]]; }' }, '--list');
+      assert.match(refusing, denied);
+      assert.equal(checkFeatures(parseFacts(refusing)).status, 'warning');
+      assert.equal(check({ without: [], prelude: 'unshare() { false; }' }, '--list'), 'exit 0');
+    });
   });
 
   it('requires the OCI runtime that the agent will use', () => {
