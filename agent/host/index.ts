@@ -67,7 +67,7 @@ export { processEnd } from './processes/process-end.ts';
 export { pathMtu } from './network/path-mtu.ts';
 export { PacketTap } from './network/packet-tap.ts';
 export type { PacketCondition, CapturedPacket } from './network/packet-tap.ts';
-export { boundPort, openSocket } from './network/sockets.ts';
+export { boundPort, openSocket, ownListeners } from './network/sockets.ts';
 export type { BoundSocket, SocketOptions } from './network/sockets.ts';
 export * from './netlink/index.ts';
 export { prepareCgroupMove } from './processes/cgroup-lock.ts';

@@ -67,6 +67,6 @@ export {
 } from './conntrack.ts';
 export type { ConntrackEntry } from './conntrack.ts';
 export { abortConnections, abortSockets, keyOfEnds, listConnections, listeningSockets } from './tcp-sockets.ts';
-export type { SocketEnds, TcpSocket } from './tcp-sockets.ts';
+export type { ListeningSocket, SocketEnds, TcpSocket } from './tcp-sockets.ts';
 export * from './nft-counters.ts';
 export * from './nft-headers.ts';

@@ -11,7 +11,7 @@ const connectedStates = 0xfff & ~((1 << 6) | (1 << 7) | listenState);
 const connectingState = 2;
 const statesAfterFin: readonly number[] = [8, 9, 11];
 /** Offsets in a listed socket, and in its attribute with a `struct tcp_info`. */
-const field = { state: 1, retransmissions: 3, unread: 56, unsent: 60, attributes: 72 };
+const field = { state: 1, retransmissions: 3, unread: 56, unsent: 60, inode: 68, attributes: 72 };
 const infoAttribute = 2;
 const infoField = { sinceData: 52, sinceAck: 56 };
 /** The kernel waits at least this long before each retransmission of a SYN (RFC 6298). */
@@ -22,6 +22,10 @@ export interface SocketEnds {
   readonly port: number;
   readonly peer: string;
   readonly peerPort: number;
+}
+
+export interface ListeningSocket extends Pick<SocketEnds, 'address' | 'port'> {
+  readonly inode: number;
 }
 
 /** A TCP connection as the kernel listed it. */
@@ -96,10 +100,10 @@ function silenceOf(state: number, body: Buffer): number | undefined {
 }
 
 /** The listening TCP sockets of a namespace. Throws a `KernelError` without CONFIG_INET_TCP_DIAG. */
-export function listeningSockets(namespace: string): SocketEnds[] {
+export function listeningSockets(namespace: string): ListeningSocket[] {
   return [familyNumber.ipv4, familyNumber.ipv6].flatMap((family) => {
     const sockets = dumpSockets(namespace, messageType.list, requestFor(family, Buffer.alloc(idBytes), listenState));
-    return sockets.map(({ body }) => endsOf(family, body.subarray(4)));
+    return sockets.map(({ body }) => ({ ...endsOf(family, body.subarray(4)), inode: body.readUInt32LE(field.inode) }));
   });
 }
 

@@ -1,4 +1,4 @@
-import { closeSync } from 'node:fs';
+import { closeSync, fstatSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { checked, closeOnExec, libc } from '../libc.ts';
 import { inNamespace } from '../namespace.ts';
@@ -14,6 +14,8 @@ const socketTypes = { tcp: 1, udp: 2 } as const;
 const reuseAddress = [1, 2] as const;
 const ipv6Only = [41, 26] as const;
 const backlog = 511;
+/** The inode of the last listening socket that `openSocket` opened with each descriptor. An inode is not reused when its socket closes. */
+const listenerInodes = new Map<number, number>();
 
 export interface SocketOptions {
   /** Path of the network namespace; the agent's own when absent. */
@@ -49,13 +51,21 @@ export function openSocket({ namespace, protocol, address, port, listens, isExcl
     const name = socketAddress(address, port);
     checked(bind(descriptor, name, name.length), action);
     if (isExclusive === true) setOption(descriptor, ...reuseAddress, 0);
-    if (listens === true) checked(listen(descriptor, backlog), action);
+    if (listens === true) {
+      checked(listen(descriptor, backlog), action);
+      listenerInodes.set(descriptor, fstatSync(descriptor).ino);
+    }
     checked(getsockname(descriptor, name, [name.length]), action);
     return { descriptor, port: name.readUInt16BE(2) };
   } catch (error) {
     closeSync(descriptor);
     throw error;
   }
+}
+
+/** The inodes of this process's listening sockets, which tell them from a program's in the same network namespace. */
+export function ownListeners(): Set<number> {
+  return new Set(listenerInodes.values());
 }
 
 /** struct sockaddr_in or sockaddr_in6. */

@@ -11,13 +11,13 @@ import {
   listeningSockets,
   markAsProbe,
   openSocket,
+  ownListeners,
   pathMtu,
   readAddress,
   sendEchoes,
-  type SocketEnds,
+  type ListeningSocket,
 } from '../../host/index.ts';
 import { familyOf } from '../ip.ts';
-import { isRelayPort } from '../ports/ipv6-fallback.ts';
 import { mapPaced } from './map-paced.ts';
 import { findMtu, type SendBurst } from '../paths/mtu-search.ts';
 
@@ -186,19 +186,19 @@ export async function openConnection({
 
 const nameServerAddress = '127.0.0.11';
 
-type LocalEnd = Pick<SocketEnds, 'address' | 'port'>;
-
-/** The TCP ports that programs in a namespace listen on, except the agent's DNS server and IPv6 relays. */
+/**
+ * The TCP ports that programs in a namespace listen on. The agent's own sockets, such as the IPv6 relays, are left out. Its DNS server is
+ * recognized by its address, because a restarted agent inherits that socket.
+ */
 export function listenersIn(namespace: string): Listener[] {
-  const isRelay = ({ address, port }: LocalEnd): boolean =>
-    isRelayPort(port) && address.includes(':') && !address.startsWith('::');
+  const own = ownListeners();
   const found = listeningEnds(namespace)
-    .filter((end) => end.address !== nameServerAddress && !isRelay(end))
+    .filter(({ address, inode }) => address !== nameServerAddress && !own.has(inode))
     .map(({ address, port }) => ({ port, loopback: address === '::1' || address.startsWith('127.') }));
   return [...new Map(found.map((each) => [JSON.stringify(each), each])).values()];
 }
 
-function listeningEnds(namespace: string): LocalEnd[] {
+function listeningEnds(namespace: string): ListeningSocket[] {
   try {
     return listeningSockets(namespace);
   } catch (error) {
@@ -208,7 +208,7 @@ function listeningEnds(namespace: string): LocalEnd[] {
 }
 
 /** Reads the listeners from /proc, for a kernel without tcp_diag. Each read walks the connection table of the whole host. */
-export function readSocketTables(namespace: string): LocalEnd[] {
+export function readSocketTables(namespace: string): ListeningSocket[] {
   const tables = inNamespace(namespace, () =>
     ['tcp', 'tcp6']
       .map((name) => `/proc/thread-self/net/${name}`)
@@ -217,9 +217,12 @@ export function readSocketTables(namespace: string): LocalEnd[] {
       .map((path) => readFileSync(path, 'latin1')),
   );
   // The state 0A is LISTEN. Addresses are printed as 32-bit words in host byte order (proc_net_tcp in the kernel's documentation).
-  const rows = tables.join('').matchAll(/^\s*\d+: (?:0{16}FFFF0000)?([0-9A-F]+):([0-9A-F]{4}) \S+ 0A/gm);
-  return Array.from(rows, ([, address = '', port = '']) => ({
+  const rows = tables
+    .join('')
+    .matchAll(/^\s*\d+: (?:0{16}FFFF0000)?([0-9A-F]+):([0-9A-F]{4}) \S+ 0A(?: +\S+){5} +(\d+)/gm);
+  return Array.from(rows, ([, address = '', port = '', inode]) => ({
     address: readAddress(Buffer.from(address, 'hex').swap32()),
     port: Number.parseInt(port, 16),
+    inode: Number(inode),
   }));
 }
