@@ -135,6 +135,8 @@ function collides(listener: HostListener, port: PublishedPort, node: Node): bool
   if (isBusPort(port) && node.manager !== undefined) return node.manager.address.startsWith(`${wanted}:`);
   // A listener on ::1 does not conflict with an ingress port, because the routing mesh does not answer on ::1.
   if (bound === '::1' && port.mode === 'INGRESS') return false;
+  // The agent's own UDP sockets only send, from ephemeral ports. The routing mesh binds no port, so it takes nothing from them.
+  if (listener.protocol === 'udp' && listener.owner === 'tsagent' && port.mode === 'INGRESS') return false;
   if (wanted === '') return true;
   if (wanted === '::') return bound.includes(':');
   if (bound !== '::' && wanted.includes(':') !== bound.includes(':')) return false;

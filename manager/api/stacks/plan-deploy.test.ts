@@ -180,6 +180,16 @@ test("a port of a node's own program is refused where the addresses and protocol
   }
 });
 
+test("the socket of the agent's path probes does not keep the routing mesh from publishing a UDP range", async () => {
+  const planned = (owner: string): Promise<string> => {
+    reports['h2'] = { listeners: [{ protocol: 'udp', address: '192.0.2.2', port: 54_830, owner }] };
+    const range = { protocol: 'UDP', publishedPort: 49_152, targetPort: 49_152, count: 16_384 } as const;
+    return plan({ services: [publishing('media', range)] });
+  };
+  assert.equal(await planned('tsagent'), '');
+  assert.match(await planned('turnserver'), /port 54830\/udp is in use by turnserver on h2/);
+});
+
 test('a host-mode port counts only on the nodes that can run the task', async () => {
   reports['h2'] = { listeners: [{ protocol: 'tcp', address: '::', port: 22, owner: 'sshd' }] };
   const planned = (spec: ServiceSpecInput): Promise<string> =>
