@@ -21,7 +21,7 @@ test('a port is blocked once it has failed twice in a row, and open as soon as i
   assert.deepEqual(await probe(), [[8080], []]);
 });
 
-test('only TCP ports with a ready task and without a policy are probed, and own ports only with a local task', () => {
+test('only permanent TCP ports with a ready task and without a policy are probed, and own ports only with a local task', () => {
   const service = (publishedPort: number, more: PublishedServiceInput = {}, port: object = {}) => {
     const ports = [{ protocol: 'TCP', publishedPort, ...port }] as const;
     return decode('PublishedService', encode('PublishedService', { nodeIds: ['b'], ports: [...ports], ...more }));
@@ -33,12 +33,18 @@ test('only TCP ports with a ready task and without a policy are probed, and own 
     service(4, { hasPolicy: true }),
     service(5, {}, { protocol: 'UDP' }),
     service(6, {}, { hostIp: '127.0.0.1' }),
+    service(7, {
+      ports: [
+        { protocol: 'TCP', publishedPort: 7 },
+        { protocol: 'TCP', publishedPort: 100, targetPort: 100, count: 10 },
+      ],
+    }),
   ];
   const nodes = [decode('NodeAddress', encode('NodeAddress', { nodeId: 'b', network: { vtepAddress: '192.0.2.2' } }))];
   const targets = publishedTargets({ nodeId: 'a', localVtep: '192.0.2.1', nodes, published }, 'b');
   assert.deepEqual(
     targets.map(({ address, port }) => `${address}:${port}`),
-    ['192.0.2.1:2', '192.0.2.2:1', '192.0.2.2:2'],
+    ['192.0.2.1:2', '192.0.2.2:1', '192.0.2.2:2', '192.0.2.2:7'],
   );
 });
 

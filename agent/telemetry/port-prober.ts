@@ -1,5 +1,6 @@
 import type { PortProbe } from '../../proto/gen/tallship/v1/PortProbe.ts';
-import { countOf, numbersOf } from '../../proto/model/network/port-range.ts';
+import { withoutPool } from '../../proto/model/network/on-demand-ports.ts';
+import { countOf, numbersOf, type PortRange } from '../../proto/model/network/port-range.ts';
 import type { HostNetwork } from '../network/index.ts';
 
 /** A published TCP port of one node. */
@@ -45,7 +46,7 @@ export function publishedTargets(
   const services = model.published.filter(({ nodeIds, hasPolicy }) => nodeIds.length > 0 && hasPolicy !== true);
   const targetsOf = (nodeId: string, address: string, own: typeof services): PortTarget[] =>
     (address === '' ? [] : own)
-      .flatMap(({ ports }) => ports.filter(({ protocol, hostIp }) => protocol === 'TCP' && hostIp === ''))
+      .flatMap(({ ports }) => alwaysOpen(ports.filter(({ protocol, hostIp }) => protocol === 'TCP' && hostIp === '')))
       // Take the shortest ranges first, so that a long one does not use up the limit.
       .sort((a, b) => countOf(a) - countOf(b))
       .flatMap((range) => numbersOf(range, 'publishedPort', portsMax))
@@ -57,4 +58,10 @@ export function publishedTargets(
     ...targetsOf(model.nodeId, model.localVtep, local),
     ...(peer === undefined ? [] : targetsOf(peer.nodeId, peer.network.vtepAddress, services)),
   ];
+}
+
+/** Leaves out the ports that may be opened on demand, unless there are no others. Probes of them would be recorded as refused connections. */
+function alwaysOpen(ranges: readonly PortRange[]): readonly PortRange[] {
+  const others = withoutPool(ranges);
+  return others.length > 0 ? others : ranges;
 }

@@ -51,3 +51,13 @@ test('a closed port is not stated again after a cause that names it', () => {
     [true, false, false],
   );
 });
+
+test('ports that are opened on demand are no problem, and do not hide one', () => {
+  const ports = [
+    { protocol: 'TCP', publishedPort: 21, targetPort: 21 },
+    { protocol: 'TCP', publishedPort: 30_000, targetPort: 30_000, count: 10 },
+  ] as const;
+  const ftp = { spec: withDefaults('ServiceSpec', { name: 'ftp', ports: [...ports] }) };
+  assert.equal(portProblemOf(ftp, [{ port: 21, loopback: false }], 90_000), undefined);
+  assert.deepEqual(portProblemOf(ftp, [{ port: 2121, loopback: false }], 90_000)?.ports, [21]);
+});

@@ -4,7 +4,7 @@ import type { ClosedPorts } from '../../../proto/gen/tallship/v1/ClosedPorts.ts'
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
 import { portProblemOf, publishedOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
-import type { Node, Service } from '../../../proto/model/index.ts';
+import type { Listener, Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { watchedServicesOn } from '../alert-history.ts';
@@ -165,17 +165,20 @@ export function closedPortsOf(view: View, nodes: Facts['nodes'], { id, spec }: S
     .filter(({ service }) => service === spec.name);
 }
 
+export function listenersOf({ openPorts, loopbackPorts }: ClosedPorts): Listener[] {
+  return [
+    ...openPorts.map((port) => ({ port, loopback: false })),
+    ...loopbackPorts.map((port) => ({ port, loopback: true })),
+  ];
+}
+
 function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: number): Description | undefined {
-  const { containerId, openPorts, loopbackPorts } = ports;
+  const { containerId, openPorts } = ports;
   const task = view.tasksOfService(service.id).find(({ status }) => status.containerId === containerId);
   if (task === undefined || !isServing(task) || task.specVersion !== service.specVersion) return undefined;
   // Allow for the age of the audit too, which may have read the ports while the task was starting.
   const ageMs = nowMs - (task.status.goodSinceMs || task.status.atMs) - confirmMs;
-  const listeners = [
-    ...openPorts.map((port) => ({ port, loopback: false })),
-    ...loopbackPorts.map((port) => ({ port, loopback: true })),
-  ];
-  const problem = ageMs < startMsMax ? undefined : portProblemOf(service, listeners, ageMs);
+  const problem = ageMs < startMsMax ? undefined : portProblemOf(service, listenersOf(ports), ageMs);
   if (problem === undefined) return undefined;
   const { name } = service.spec;
   return {

@@ -14,11 +14,12 @@ interface State {
 }
 
 /** Runs `web` on node b with the published port 8080, and returns a function that keeps a state up and lists what it causes. */
-async function start(t: TestContext, { isInternal = false } = {}) {
+async function start(t: TestContext, { isInternal = false, hasPool = false } = {}) {
   const notified = await startWithNodes(t);
   const { store, clock } = notified;
   await store.update((tx) => {
-    const ports = [{ protocol: 'TCP', mode: 'INGRESS', publishedPort: 8080, targetPort: 80 } as const];
+    const site = { protocol: 'TCP', mode: 'INGRESS', publishedPort: 8080, targetPort: 80 } as const;
+    const ports = [site, ...(hasPool ? [{ ...site, publishedPort: 30_000, targetPort: 30_000, count: 10 }] : [])];
     tx.create('NETWORK', { id: 'n', spec: { name: 'back', internal: isInternal } });
     const spec = { name: 'web', replicas: 1, ports, task: { networks: [{ network: 'n' }] } };
     tx.create('SERVICE', { id: 'web', specVersion: 1, spec, ports });
@@ -48,7 +49,10 @@ async function start(t: TestContext, { isInternal = false } = {}) {
     for (let at = 0; at < seconds; at += 5) {
       for (const nodeId of probers) {
         const probe = { nodeId: 'b', [blockedFrom.includes(nodeId) ? 'blockedPorts' : 'openPorts']: [8080] };
-        const audit = { portProbes: [probe], closedPorts: isListening ? [] : [{ service: 'web' }] };
+        // An older agent also probes the ports that are opened on demand.
+        const portProbes = [probe, ...(hasPool ? [{ nodeId: 'b', blockedPorts: [30_000] }] : [])];
+        const closed = { service: 'web', openPorts: isListening ? [80] : [] };
+        const audit = { portProbes, closedPorts: isListening && !hasPool ? [] : [closed] };
         const report: NodeReportInput = { nodeId, audit, flows: hasVisitors && nodeId === 'b' ? [visit] : [] };
         notified.reports.notify(decode('NodeReport', encode('NodeReport', report)));
       }
@@ -98,6 +102,12 @@ test('a task that does not listen is left to port-closed', async (t) => {
   const hold = await start(t);
   await hold(60, { hasVisitors: true });
   assert.equal(await hold(120, { blockedFrom: ['a', 'b'], isListening: false }), '');
+});
+
+test('ports that are opened on demand do not count as blocked, and hide no port that is', async (t) => {
+  const hold = await start(t, { hasPool: true });
+  assert.equal(await hold(120, {}), '');
+  assert.match(await hold(120, { blockedFrom: ['a'] }), /^risk: node a cannot connect to b:8080[^\n]*$/);
 });
 
 test('the cause is no firewall if the service has only internal networks', async (t) => {

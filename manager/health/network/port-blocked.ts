@@ -3,8 +3,10 @@
  * nodes and leave it open to visitors, so a failed probe alone is only a risk.
  */
 import { listSome } from '../../../proto/base/text/list-some.ts';
+import { portProblemOf } from '../../../proto/model/health/port-problem.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
+import { poolOf } from '../../../proto/model/network/on-demand-ports.ts';
 import { portsAt } from '../../../proto/model/network/port-range.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { View } from '../../store/index.ts';
@@ -13,7 +15,7 @@ import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { Facts } from '../facts/index.ts';
 import { auditMsMax } from '../facts/node-reports.ts';
 import { steady, tcpPortsOf, type PortState, type ServiceState } from '../facts/port-probes.ts';
-import { closedPortsOf, confirmMs } from './audit-checks.ts';
+import { closedPortsOf, confirmMs, listenersOf } from './audit-checks.ts';
 
 const kind = 'port-blocked';
 /** How late a visit may be reported that came before a port closed. */
@@ -39,12 +41,15 @@ export function portBlocked({ ports, nodes }: Facts): Check {
       if (service === undefined) return serviceRemoved;
       const state = ports.stateOf(id);
       if (tcpPortsOf(service).length === 0) return { state: 'removed', cause: 'the service publishes no TCP port' };
+      const reported = closedPortsOf(view, nodes, service).map(listenersOf);
       // `port-closed` lists a service that does not listen.
-      if (state === undefined || closedPortsOf(view, nodes, service).length > 0) return covered;
+      if (state === undefined || reported.some((listeners) => portProblemOf(service, listeners, 0))) return covered;
       if (!view.tasksOfService(id).some(isServing)) return covered;
       const stored = view.get('PROBLEM', `${kind}/${id}`);
       const wasProblem = stored !== undefined && stored.start.isRisk !== true;
-      const faults = faultsOf(view, service, state, { nowMs, wasProblem });
+      // A port that is opened on demand can close at any time, so it is judged only while the tasks listen on all their ports.
+      const pool = poolOf(reported.length === 0 ? [] : tcpPortsOf(service));
+      const faults = faultsOf(view, service, state, { nowMs, wasProblem, pool });
       const description = describe(view, service, faults);
       if (description === undefined)
         return { state: 'ok', cause: 'the published ports can be reached', windowMs: auditMsMax };
@@ -58,7 +63,7 @@ function faultsOf(
   view: View,
   service: Service,
   { ports, visits }: ServiceState,
-  { nowMs, wasProblem }: { nowMs: number; wasProblem: boolean },
+  { nowMs, wasProblem, pool }: { nowMs: number; wasProblem: boolean; pool: ReadonlySet<number> },
 ): Fault[] {
   const hosts = new Set(view.tasksOfService(service.id).flatMap((task) => (isServing(task) ? task.nodeId : [])));
   // Whether a node without a task accepts connections, and so may be where the visitors enter.
@@ -71,6 +76,7 @@ function faultsOf(
     const node = view.get('NODE', nodeId);
     const target = portsAt(tcpPortsOf(service), port)[0]?.targetPort;
     if (!isBlocked || nowMs >= atMs + auditMsMax || node?.status.state !== 'READY' || target === undefined) return [];
+    if (pool.has(target)) return [];
     // Another node's answered probe has come the visitors' way, so it outweighs the node's own.
     const outside = ports.get(`${nodeId} ${port} false`);
     if (outside?.isBlocked === false && nowMs < outside.atMs + auditMsMax) return [];

@@ -2,7 +2,8 @@ import { listSome } from '../../base/text/list-some.ts';
 import { optionsOf, type Listener, type Service } from '../index.ts';
 import { domainPortLabel } from '../routes/domain-labels.ts';
 import { portOfSpec } from '../routes/routes.ts';
-import { numbersOf } from '../network/port-range.ts';
+import { idlePortsOf } from '../network/on-demand-ports.ts';
+import { numbersOf, type PortRange } from '../network/port-range.ts';
 
 export interface PortProblem {
   readonly text: string;
@@ -16,8 +17,11 @@ export interface PortProblem {
 export const startMsMax = 60_000;
 const portsShownMax = 5;
 
-export function publishedOf({ spec }: Pick<Service, 'spec'>): number[] {
-  return spec.ports.filter(({ protocol }) => protocol === 'TCP').flatMap((port) => numbersOf(port, 'targetPort'));
+const tcpRangesOf = ({ spec }: Pick<Service, 'spec'>): PortRange[] =>
+  spec.ports.filter(({ protocol }) => protocol === 'TCP');
+
+export function publishedOf(service: Pick<Service, 'spec'>): number[] {
+  return tcpRangesOf(service).flatMap((port) => numbersOf(port, 'targetPort'));
 }
 
 export function targetsOf(service: Pick<Service, 'spec'>): number[] {
@@ -31,7 +35,8 @@ export function portProblemOf(
 ): PortProblem | undefined {
   const targets = targetsOf(service);
   const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map(({ port }) => port))];
-  const closed = targets.filter((port) => !open.includes(port));
+  const idle = idlePortsOf(tcpRangesOf(service), portOfSpec(service.spec), listeners);
+  const closed = targets.filter((port) => !open.includes(port) && !idle.has(port));
   if (closed.length === 0) return undefined;
   const local = closed.filter((target) => listeners.some(({ port }) => port === target));
   if (local.length > 0) {
