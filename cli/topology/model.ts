@@ -29,6 +29,8 @@ interface Attachment {
   readonly container: string;
   readonly addresses: readonly string[];
   readonly up: boolean;
+  /** The names of the containers that use this one's network namespace. Absent if there are none. */
+  readonly sidecars?: readonly string[];
 }
 
 export interface ClusterNetwork extends Pick<ObservedNetwork, 'singleInterface' | 'gateways'> {
@@ -140,7 +142,7 @@ export function networksOf({ hosts }: Topology): ClusterNetwork[] {
 /** The containers attached to a network. On a gateway bridge, only containers that have no other network are listed. */
 function attachmentsIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
   return hosts.flatMap((host) =>
-    (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
+    (observationOf(host)?.containers ?? []).flatMap(({ name, devices, sidecars }) =>
       devices
         .filter(({ networkId }) => networkId === id && (!isGatewayName(networkName) || devices.length === 1))
         .map(({ addresses, up }) => ({
@@ -148,6 +150,7 @@ function attachmentsIn({ id, name: networkName }: ObservedNetwork, hosts: readon
           container: name,
           addresses: addresses.map(withoutPrefix),
           up,
+          ...(sidecars && { sidecars: sidecars.map((one) => one.name) }),
         })),
     ),
   );

@@ -119,10 +119,13 @@ function drawAttachments({ name, attachments }: ClusterNetwork, host: string, pa
   if (here.length === 0) return [];
   return [
     paint('cyan', name),
-    ...here.map(({ container, addresses, up }, index) => {
-      const branch = index === here.length - 1 ? '└' : '├';
+    ...here.flatMap(({ container, addresses, up, sidecars = [] }, index) => {
+      const [branch, trunk] = index === here.length - 1 ? ['└', ' '] : ['├', '│'];
       const text = `${shortName(container)} ${addresses.join(' ')}`;
-      return `${branch} ${up ? text : paint('red', `${text} down`)}`;
+      return [
+        `${branch} ${up ? text : paint('red', `${text} down`)}`,
+        ...sidecars.toSorted(byNumber).map((one) => `${trunk} + ${shortName(one)}`),
+      ];
     }),
   ];
 }

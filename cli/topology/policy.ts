@@ -5,7 +5,7 @@ import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { deniedByPolicy, type Diagnosis } from './trace/causes.ts';
 import { hostNamed, outerAddresses, withoutPrefix, type Topology } from './model.ts';
-import type { TracePath } from './trace/trace-path.ts';
+import { isLoopback, type TracePath } from './trace/trace-path.ts';
 import { serviceLookup, taskOfContainer, type Workloads } from './workloads.ts';
 
 /** Pure functions that evaluate the services' network policies for a probe. */
@@ -42,6 +42,8 @@ export function judgeOf(topology: Topology, workloads: Workloads): Judge {
         );
   return (path, port) => {
     const { from, to, sender, address, network, published } = path;
+    // Policies do not apply between the programs of one network namespace.
+    if (from.containerId !== '' && isLoopback(address)) return [];
     const [client, server] = [serviceOf(from.container), to && serviceOf(to.container)];
     const isOverlay = network.driver === 'overlay';
     const first: PolicyConnection = {
@@ -78,8 +80,8 @@ function clientsOf(topology: Topology, { from, to, address, entry = '' }: ProbeP
     all
       .map(withoutPrefix)
       .flatMap((one) => (one !== '' && one.includes(':') === address.includes(':') ? { address: one } : []));
-  const isLoopback = address.startsWith('127.');
-  const isHostLocal = from.host === entry && (isLoopback || from.containerId !== '');
+  const isLocalhost = address.startsWith('127.');
+  const isHostLocal = from.host === entry && (isLocalhost || from.containerId !== '');
   if (entry !== to?.host && (isHostLocal || from.host === to?.host)) {
     const sharedBy = [advertised(entry), advertised(to?.host)];
     return inFamily(hostNamed(topology, entry)?.ingressAddresses).map((one) => ({ ...one, sharedBy }));
@@ -87,7 +89,7 @@ function clientsOf(topology: Topology, { from, to, address, entry = '' }: ProbeP
   const seen = hostNamed(topology, from.host);
   if (!isHostLocal) return inFamily([advertised(from.host), ...(seen?.addresses ?? [])]);
   const container = seen?.containers.find(({ id }) => id === from.containerId);
-  return inFamily(isLoopback ? ['127.0.0.1'] : seen && container && outerAddresses(seen, container));
+  return inFamily(isLocalhost ? ['127.0.0.1'] : seen && container && outerAddresses(seen, container));
 }
 
 function rulingOf(

@@ -3,6 +3,7 @@ import { isFinal, isJob, type Cluster, type Network, type Service, type Task } f
 import { completedTasks, hasStoppedByFailure } from '../../proto/model/services/convergence.ts';
 import { hasFailed, isActive, isServing } from '../../proto/model/services/task-status.ts';
 import { isEncrypted as isRecordedAsEncrypted } from '../../proto/model/network/encryption.ts';
+import { whyPortsAreUnreachable } from '../../proto/model/network/unreachable-ports.ts';
 import { isEncrypted, observationOf, type Topology } from './model.ts';
 
 /**
@@ -124,6 +125,12 @@ export function noHealthyTask({ tasks }: Workloads, { id, spec }: Service): stri
   const { state, error, message } = task.status;
   const detail = (error || message).replaceAll(/\p{Cc}+/gu, ' ').trim();
   return `${start}: the last one is in state ${state.toLowerCase()}${detail === '' ? '' : ` (${detail})`}; see \`tsctl service ps ${spec.name}\``;
+}
+
+/** Explains why nothing reaches the service's published ports, if its networks rule that out. */
+export function unreachablePorts({ networks }: Workloads, service: Service): string | undefined {
+  const why = whyPortsAreUnreachable(service, (id) => networks.find((one) => one.id === id));
+  return why && `service ${service.spec.name}: ${why}`;
 }
 
 /** Whether a network is encrypted. The hosts that have the network decide. For a past time or an unused network, the managers' records do. */

@@ -122,6 +122,34 @@ export const faults: readonly Fault[] = [
     expect: { [`trace d_client ${outside}:5001`]: /^1: .*nothing comes back: the fault is outside the cluster/ },
   },
   {
+    name: 'a NAT rule that keeps outbound traffic from being masqueraded',
+    on: 'h1',
+    inject: 'iptables -t nat -I POSTROUTING -p tcp --dport 5002 -j ACCEPT',
+    undo: 'iptables -t nat -D POSTROUTING -p tcp --dport 5002 -j ACCEPT',
+    expect: {
+      [`trace d_client ${outside}:5002`]:
+        /^1: .*nothing comes back, although h1 itself gets an answer: check that its NAT/,
+    },
+  },
+  {
+    name: "a container's own default route, as that of a VPN",
+    on: 'h2',
+    inject: `$IN_SERVER sh -ec 'ip link add vpn0 arp off up type veth; ip link set veth0 up
+      ip route add 0.0.0.0/1 dev vpn0; ip route add 128.0.0.0/1 dev vpn0'`,
+    undo: '$IN_SERVER ip link del vpn0',
+    expect: {
+      [`trace d_server ${outside}:5000`]: /^1: .*d_server.1 routes the packets into its own interface vpn0/,
+      'trace h1 h2:8107': /^1: .*d_server.1 routes its replies into its own interface vpn0/s,
+    },
+  },
+  {
+    name: "a container's own firewall, as a VPN's kill switch",
+    on: 'h2',
+    inject: `$IN_SERVER iptables -A OUTPUT -p tcp -d ${h1} --dport 2377 -j DROP`,
+    undo: '$IN_SERVER iptables -F OUTPUT',
+    expect: { check: /^0: .*warning: outbound traffic from d_server.1 on h2: the firewall in d_server.1 drops/s },
+  },
+  {
     name: 'a policy inside the container',
     on: 'h2',
     inject: `$IN_SERVER nft 'add table ip app; add chain ip app in { type filter hook input priority 0; }; add rule ip app in tcp dport 80 reject'`,

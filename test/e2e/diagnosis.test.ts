@@ -183,6 +183,80 @@ test("a gateway's address leads to the host's published ports", async () => {
   await expectAll({ [`trace d_server ${gateway}:8107`]: new RegExp(`^0: .*${rows}`, 's') });
 });
 
+const serve = (port: number): string[] => ['busybox', 'httpd', '-f', '-p', String(port), '-h', '/bin'];
+
+test('the commands find an app that uses the network of another service', async (t) => {
+  t.after(() => tsctl(cluster, ['stack', 'rm', 'media']));
+  const box = { image: cluster.image, init: true };
+  await deploy(cluster, 'media', {
+    services: {
+      vpn: { ...box, command: ['busybox', 'sleep', '3600'], deploy: on('h1') },
+      app: { ...box, command: serve(8000), network_mode: 'service:vpn' },
+      db: { ...box, deploy: on('h2') },
+    },
+  });
+  await expectEventually(
+    'trace media_app db:80',
+    /^0: .*to media_db.1 .*replied.*media_app.1 uses the network of media_vpn.1\n/s,
+  );
+  await expectEventually(
+    'trace media_db app:8000',
+    /^0: .*to media_vpn.1 .*replied.*programs must connect to media_vpn\n/s,
+  );
+  await expectAll({
+    'trace media_db media_app.1:8001': /^1: .*nothing listens on port 8001 in media_vpn.1; listening ports: 8000\n/s,
+    'trace media_app localhost:8000': /^0: .*replied/s,
+  });
+  assert.match(await ask('topology'), /└ media_vpn.1 .*\n.* \+ media_app.1 /);
+  assert.match(
+    await ask('topology media_app'),
+    /media_app.1 +h1 +10\.\S+\n +uses the network of media_vpn.*media_vpn +virtual IP/s,
+  );
+  const [app] = await replicasOf(cluster, 'media_app');
+  await tsctl(cluster, [
+    'exec',
+    app?.task.status.containerId ?? '',
+    'busybox',
+    'wget',
+    '-qO/dev/null',
+    'http://db/busybox',
+  ]);
+  await expectEventually(
+    'flows --filter source=media_app',
+    /^0: .*\nmedia_vpn +media_db +80\/tcp .*showing source=media_vpn/s,
+  );
+});
+
+test('ports that are opened on demand fail the check only if packets do not reach them', async (t) => {
+  t.after(() => tsctl(cluster, ['stack', 'rm', 'files']));
+  const ftp = { image: cluster.image, init: true, command: serve(21), deploy: on('h2') };
+  const ports = ['20-21:20-21', '30000-30099:30000-30099'];
+  await deploy(cluster, 'files', { services: { ftp: { ...ftp, ports } } });
+  await expectEventually('check', /^0: .*not tested: .* opened on demand: 20\/tcp, 30000-30099\/tcp\n/s);
+  await during(rule('h2', 'FORWARD -p tcp --dport 30000:30099 -j DROP'), () =>
+    expectEventually('check', /^1: .*✗ port 30000 on h2: the firewall on h2 drops the packets/s),
+  );
+});
+
+test('a published port of a service with only internal networks is explained', async (t) => {
+  t.after(() => tsctl(cluster, ['stack', 'rm', 'shut']));
+  await deploy(cluster, 'shut', {
+    networks: { default: { internal: true } },
+    services: { web: { image: cluster.image, init: true, ports: ['8111:80'], deploy: on('h1') } },
+  });
+  const cause = /^1: .*service shut_web: its networks \(shut_default\) are all internal/s;
+  for (const command of ['trace h1 h2:8111', 'check']) await expectEventually(command, cause);
+});
+
+test('a macvlan container and its host are not blamed on the LAN', async (t) => {
+  const subnet = ['--subnet', '192.168.91.0/24', '--ip-range', '192.168.91.128/28', '-o', 'parent=eth0'];
+  await tsctl(cluster, ['network', 'create', '--local', '-d', 'macvlan', ...subnet, 'lan']);
+  await tsctl(cluster, ['run', '-d', '--name', 'hub', '--network', 'lan', '--ip', '192.168.91.130', cluster.image]);
+  t.after(() => shell('h1', 'tsctl rm -f hub; tsctl network rm --local lan'));
+  const cause = /^1: .*Linux passes no packets between h1 and its own containers on the macvlan network lan/s;
+  await expectAll({ 'trace hub h1:2377': cause, 'trace h1 192.168.91.130:80': cause });
+});
+
 test("a network with Swarm's layout has no gateway on its paths", async (t) => {
   t.after(() => tsctl(cluster, ['stack', 'rm', 'old']));
   await deploy(cluster, 'old', {

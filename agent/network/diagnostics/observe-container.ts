@@ -14,13 +14,18 @@ export interface ContainerView {
   readonly differences: readonly string[];
 }
 
-/** Reads one container's namespace. `desired` are the virtual addresses of its networks. */
+/** Reads one container's namespace. `desired` are the virtual addresses of its networks, and `sidecars` the containers that have joined it. */
 export async function observeContainer(
   { request, path, endpoints }: SandboxRecord,
   desired: readonly VirtualService[],
+  sidecars?: readonly SandboxRecord[],
 ): Promise<ContainerView> {
   const name = request.containerName;
-  const common = { id: request.containerId, name };
+  const identify = ({ containerId, containerName }: SandboxRecord['request']) => ({
+    id: containerId,
+    name: containerName,
+  });
+  const common = { ...identify(request), ...(sidecars && { sidecars: sidecars.map((one) => identify(one.request)) }) };
   const state = await Promise.all([readInside(path, endpoints), readBalancer(path), readTranslations(path)]).catch(
     (error: unknown) => {
       // Ignore the error if the namespace is gone, because the container may stop while it is being read.

@@ -51,11 +51,19 @@ async function readKernel(context: Context): Promise<Observation> {
   const { model, host } = context;
   const cluster = model.cluster();
   const own = [...model.sandboxes.values()].filter(({ request }) => request.mode === 'networks');
+  const sidecars = Map.groupBy(
+    model.sandboxes.values().filter(({ request }) => request.mode === 'container'),
+    ({ path }) => path,
+  );
   const [kernel, containers] = await Promise.all([
     host.observe(),
     Promise.all(
       own.map((sandbox) =>
-        observeContainer(sandbox, sandbox.nameServer ? model.virtualServices(sandbox.endpoints) : []),
+        observeContainer(
+          sandbox,
+          sandbox.nameServer ? model.virtualServices(sandbox.endpoints) : [],
+          sidecars.get(sandbox.path),
+        ),
       ),
     ),
   ]);

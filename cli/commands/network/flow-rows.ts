@@ -1,10 +1,12 @@
 import { failureCount, FlowTotals } from '../../../proto/model/health/telemetry.ts';
 import type { DnsFailure, Flow, FlowPeer, NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
 import { decimalSize } from '../../output/units.ts';
 import { shortName } from '../../topology/model.ts';
+import { networkOwnerOf } from '../../topology/sidecars.ts';
 import { localTime } from './history-time.ts';
 
 /**
@@ -161,6 +163,13 @@ const choices: Readonly<Record<string, readonly [pattern: RegExp, description: s
   protocol: [/^(tcp|udp|icmp|sctp|dns|\d+)$/, 'tcp, udp, icmp, sctp, dns or a protocol number'],
   via: [/^(vip|published|multicast|broadcast|routed)$/, 'vip, published, multicast, broadcast or routed'],
 };
+
+/** Replaces a sidecar or its task in a filter by the service or task whose network it uses, because flows are recorded for that one. */
+export function forNetworkOwner(filter: string, services: readonly Service[]): string {
+  return filter.replace(/(?<=^(?:service|source|destination)=).+?(?=(?:\.\d+)?$)/, (name) =>
+    networkOwnerOf(services, name),
+  );
+}
 
 /**
  * Builds the predicate for the `--filter` values of `network flows`. Throws `invalid` for an unknown key, or a value that nothing can

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { listLines } from '../../output/list.ts';
 import { FlowGaps } from './flow-gaps.ts';
-import { flowListing, flowMatcher, FlowSummary, rowsOf } from './flow-rows.ts';
+import { flowListing, flowMatcher, FlowSummary, forNetworkOwner, rowsOf } from './flow-rows.ts';
 import { localTime, parseHistoryRange, parseHistoryTime } from './history-time.ts';
 
 const task = (service: string, slot: number): object => ({
@@ -44,6 +44,17 @@ test('filters match whole values, and bad ones are errors', async () => {
   for (const filter of ['port=543', 'service=we', 'destination=web']) assert.deepEqual(await show(true, filter), []);
   for (const filter of ['port=http', 'status=bad', 'colour=red', 'web'])
     assert.throws(() => flowMatcher([filter], new Map()), { code: 'invalid' });
+});
+
+test('a sidecar in a filter stands for the service whose network it uses, at the end of a chain', () => {
+  const services = Object.entries({ vpn: '', app: 'service:vpn', log: 'service:app' }).map(([name, networkMode]) =>
+    decode('Service', encode('Service', { spec: { name, task: { container: { networkMode } } } })),
+  );
+  const filters = ['service=app', 'source=app.2', 'destination=log', 'source=10.0.0.2', 'network=app', 'service=vpn'];
+  assert.deepEqual(
+    filters.map((one) => forNetworkOwner(one, services)),
+    ['service=vpn', 'source=vpn.2', 'destination=vpn', 'source=10.0.0.2', 'network=app', 'service=vpn'],
+  );
 });
 
 test('warns about every drop, and once about a node that records nothing', () => {

@@ -6,7 +6,7 @@ import { printList, withListFlags, type ListFlags, type Listing } from '../../ou
 import { findNode } from '../shared/nodes.ts';
 import { repeated } from '../shared/repeated-option.ts';
 import { FlowGaps } from './flow-gaps.ts';
-import { flowListing, flowMatcher, FlowSummary, rowsOf, type FlowRow } from './flow-rows.ts';
+import { flowListing, flowMatcher, FlowSummary, forNetworkOwner, rowsOf, type FlowRow } from './flow-rows.ts';
 import { localTime, parseHistoryRange } from './history-time.ts';
 
 interface FlowsFlags extends ListFlags {
@@ -47,10 +47,9 @@ async function showFlows(context: Context, flags: FlowsFlags): Promise<void> {
     filter.filter((one) => one.startsWith('status=')),
     hostnames,
   );
-  const isWanted = flowMatcher(
-    filter.filter((one) => !one.startsWith('status=')),
-    hostnames,
-  );
+  const selectors = filter.filter((one) => !one.startsWith('status='));
+  // Refuse a wrong filter before the managers are asked.
+  flowMatcher(selectors, hostnames);
   const control = await context.control();
   const isOnNode = flowMatcher(
     context.node === undefined ? [] : [`node=${(await findNode(context, context.node)).id}`],
@@ -64,6 +63,11 @@ async function showFlows(context: Context, flags: FlowsFlags): Promise<void> {
     const full = names.includes(name) ? [] : names.filter((one) => one.endsWith(`_${name}`));
     if (full.length > 0) note(io, `warning: no service is named ${name}; did you mean ${full.join(' or ')}?`);
   }
+  const resolved = selectors.map((one) => forNetworkOwner(one, services));
+  for (const [index, one] of selectors.entries())
+    if (resolved[index] !== one)
+      note(io, `${one} names a sidecar, which has no flows of its own; showing ${resolved[index]}`);
+  const isWanted = flowMatcher(resolved, hostnames);
   for (const { id, description } of nodes) hostnames.set(id, description.hostname);
 
   const listing = flowListing(hostnames);

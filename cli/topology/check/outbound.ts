@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Node, ProbeTarget } from '../../../proto/model/index.ts';
+import type { Node, ObservedContainer, ProbeTarget } from '../../../proto/model/index.ts';
 import { isLossy } from '../../../proto/model/network/path-health.ts';
 import type { Agents } from '../agents.ts';
 import type { Diagnosis } from '../trace/causes.ts';
@@ -76,12 +76,14 @@ export async function checkOutbound(
 function sourcesOf({ agents, hosts, workloads }: CheckContext): Test['sources'][] {
   const isRetiring = retirementTest(workloads);
   const isLimited = bandwidthLimitTest(workloads);
+  // A container with sidecars is often a VPN client, whose traffic takes another way.
+  const isUntypical = ({ name, sidecars }: ObservedContainer): boolean => isLimited(name) || sidecars !== undefined;
   return hosts.flatMap((host): Test['sources'][] => {
     const seen = hostNamed(agents.topology, host);
     if (seen === undefined) return [];
     const [first, ...others] = seen.containers
       .filter((container) => !isRetiring(container.name) && outerAddresses(seen, container).length > 0)
-      .toSorted((a, b) => Number(isLimited(a.name)) - Number(isLimited(b.name)))
+      .toSorted((a, b) => Number(isUntypical(a)) - Number(isUntypical(b)))
       .map(({ id, name }) => ({ host, containerId: id, container: name }));
     return first === undefined ? [] : [[first, ...others]];
   });
@@ -97,7 +99,7 @@ function chooseSource({ agents, sources }: Test, { address, port }: ProbeTarget)
 
 /**
  * The finding for a container that cannot reach another node. A user's firewall rule or a missing route is only a warning, because
- * operators may keep containers away from the nodes on purpose.
+ * operators may keep containers away from the nodes on purpose, and so does a VPN container's own firewall.
  */
 function nodeFinding({ cause, reason }: Diagnosis): Finding {
   if (cause === 'policy') return denialOf('', reason);
@@ -122,8 +124,14 @@ async function testOtherNode(test: Test, nodes: readonly Node[]): Promise<Verdic
   if ((await agents.probe(source, target)).outcome !== 'answered') {
     if ((await agents.probe(hostEndpoint(source.host), target)).outcome !== 'answered')
       return { source, finding: noNode };
-    const { cause = 'unknown', reason } = await follow(agents, pathTo(topology, source, target.address), target.port);
-    if (reason !== undefined) return { source, finding: nodeFinding({ cause, reason }) };
+    const {
+      cause = 'unknown',
+      reason,
+      stations,
+    } = await follow(agents, pathTo(topology, source, target.address), target.port);
+    const isOwnRule = cause === 'firewall' && stations[0]?.there !== 'passed';
+    if (reason !== undefined)
+      return { source, finding: nodeFinding({ cause: isOwnRule ? 'user-rule' : cause, reason }) };
   }
   if (target.port === 0) return testWithEchoes(test, source, target.address);
   const { hostname } = other.description;

@@ -1,5 +1,5 @@
 import { command } from '../../../proto/base/text/command-line.ts';
-import type { ObservedPort } from '../../../proto/model/index.ts';
+import type { ObservedPort, ProbeResult } from '../../../proto/model/index.ts';
 import { partyOfService } from '../../../proto/model/network/policy.ts';
 import { publishes } from '../../../proto/model/network/port-range.ts';
 import { labelsOfPorts } from '../port-labels.ts';
@@ -9,6 +9,7 @@ import { hostNamed, localAddress } from '../model.ts';
 import { explainPolicy, type Ruling } from '../policy.ts';
 import { candidatesOf, type Candidate } from '../trace/published-path.ts';
 import { hostEndpoint, pathTo, type TracePath } from '../trace/trace-path.ts';
+import { unreachablePorts } from '../workloads.ts';
 import {
   concurrentHosts,
   denialOf,
@@ -20,6 +21,7 @@ import {
   type Finding,
   type Section,
 } from './section.ts';
+import { readDemand, type Demand } from './on-demand.ts';
 import { testTcpQuality } from './tcp-quality.ts';
 
 interface PortTest {
@@ -29,6 +31,8 @@ interface PortTest {
   readonly address: string;
   readonly port: number;
   readonly backends: number;
+  /** Undefined unless the port is opened on demand. */
+  readonly demand: Demand | undefined;
 }
 
 /**
@@ -38,22 +42,35 @@ interface PortTest {
 const connections = { perBackend: 8, max: 24 };
 const measuring = { portsPerHostMax: 8, backendsMax: 8 };
 
-/** Connects to every published TCP port on every node. */
+/** Whether a connection shows that the port works. An idle port is refused by its container, which shows that packets get there. */
+const passes = ({ demand }: PortTest, outcome: ProbeResult['outcome'] | undefined): boolean =>
+  outcome === 'answered' || (outcome === 'refused' && demand === 'idle');
+
+/** Connects to every published TCP port on every node. Of a run of idle ports, only the first is tried. */
 export async function checkPublishedPorts(context: CheckContext): Promise<Section> {
   const { agents, schedule, hosts } = context;
   const findings: Finding[] = [];
   const portsOf = (host: string): readonly ObservedPort[] => hostNamed(agents.topology, host)?.publishedPorts ?? [];
+  const demandOf = await readDemand(context);
+  const idle: ObservedPort[] = [];
   const all = hosts.flatMap((host, index) => {
     const own = agents.topology.hosts.find(({ name }) => name === host)?.address || '127.0.0.1';
     const next = hosts[(index + 1) % hosts.length] ?? host;
     return portsOf(host)
       .filter(({ protocol }) => protocol === 'tcp')
-      .map(({ hostIp, port, targets }): PortTest => {
+      .flatMap((published): PortTest | [] => {
+        const { hostIp, port, targets } = published;
+        const demand = demandOf(host, published);
+        if (demand === 'idle') {
+          const continues = idle.at(-1)?.port === port - 1;
+          idle.push(published);
+          if (continues) return [];
+        }
         const backends = targets.filter((target) => target.startsWith('[') === (hostIp || own).includes(':')).length;
         const isRemote = next !== host && (hostIp === '' || hostIp === own);
         return isRemote
-          ? { host, client: next, address: own, port, backends }
-          : { host, client: host, address: hostIp || localAddress(agents.topology, host, own), port, backends };
+          ? { host, client: next, address: own, port, backends, demand }
+          : { host, client: host, address: hostIp || localAddress(agents.topology, host, own), port, backends, demand };
       });
   });
   const objections = all.map((test) => ({ test, finding: ruledOut(rulingsOf(context, test)) }));
@@ -84,19 +101,25 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
     investigate(context, test, index < tracesMax),
   );
   for (const [index, test] of failures.flat().entries()) if (verdicts[index] === undefined) working.add(test);
-  const { measured, findings: degraded } = await measure(
-    context,
-    tests.filter((test) => working.has(test)),
-  );
+  const listening = tests.filter(({ demand }) => demand !== 'idle');
+  const accepting = listening.filter((test) => working.has(test));
+  const { measured, findings: degraded } = await measure(context, accepting);
   findings.push(...verdicts.flatMap((verdict) => verdict ?? []), ...degraded);
   const others = labelsOfPorts(
     hosts.flatMap(portsOf).flatMap((one) => (one.protocol === 'tcp' ? [] : { ...one, hostIp: '' })),
   );
   if (others.length > 0)
     findings.push({ level: 'untested', message: `published ports other than TCP: ${others.join(', ')}` });
-  const accepted = `${working.size} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
+  if (idle.length > 0) {
+    const labels = labelsOfPorts(idle).join(', ');
+    findings.push({
+      level: 'untested',
+      message: `published ports without a listener, which may be opened on demand: ${labels}`,
+    });
+  }
+  const accepted = `${accepting.length} of ${listening.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
   const summary = [
-    ...(tests.length === 0 ? [] : [`${accepted}, ${measured} pass full-size packets`]),
+    ...(listening.length === 0 ? [] : [`${accepted}, ${measured} pass full-size packets`]),
     ...(denied === 0 ? [] : [`${denied} denied by policy`]),
   ];
   return { name: 'published ports', summary: summary.join(', ') || 'none to test', findings };
@@ -119,7 +142,7 @@ async function failingTests({ agents }: CheckContext, client: string, tests: rea
     );
     due = due.flatMap(({ test, left }, index) => {
       const { outcome, connections: made = 1 } = results[index] ?? {};
-      if (outcome !== 'answered') failed.push(test);
+      if (!passes(test, outcome)) failed.push(test);
       return outcome === 'answered' && made < left ? { test, left: left - made } : [];
     });
   }
@@ -228,11 +251,13 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
   const about = service === undefined ? {} : { serviceId: service.id };
   const local = client === host ? address : localAddress(agents.topology, host, address);
   const worksLocally = async (): Promise<boolean> =>
-    (await agents.probe(hostEndpoint(host), { address: local, port })).outcome === 'answered';
+    passes(test, (await agents.probe(hostEndpoint(host), { address: local, port })).outcome);
   const trace = async (from: string, to: string): Promise<Trace | undefined> =>
     (await followAll(agents, pathTo(agents.topology, hostEndpoint(from), to), port)).find(
-      ({ reason }) => reason !== undefined,
+      ({ reason, cause }) => reason !== undefined && (cause !== 'listener' || test.demand === undefined),
     );
+  const unreachable = service && unreachablePorts(workloads, service);
+  if (unreachable !== undefined) return { level: 'problem', message: `${subject}: ${unreachable}`, ...about };
   try {
     if (!shouldTrace) {
       // Test the port once more, because a busy host may only have answered late.

@@ -22,6 +22,8 @@ export interface Member {
   readonly host: string;
   /** The addresses that the host's kernel has, by the network's name. A list is empty if the container was not seen. */
   readonly addresses: Readonly<Record<string, readonly string[]>>;
+  /** The full name of the container whose network namespace, and therefore whose addresses, the member uses. Absent if it has its own. */
+  readonly networkOwner?: string;
   /** Why the member has no address or gets no traffic. */
   readonly note?: string | undefined;
 }
@@ -66,7 +68,22 @@ function observedMembers(topology: Topology, workloads: Workloads): Member[] {
     if (devices.some(({ up }) => !up)) return { ...member, note: 'interface down' };
     return isLeftOut ? { ...member, note: 'not behind the virtual IP' } : member;
   };
-  return topology.hosts.flatMap((host) => observationOf(host)?.containers.map((one) => memberOf(host.name, one)) ?? []);
+  const withSidecars = (host: string, container: ObservedContainer): Member[] => {
+    const owner = memberOf(host, container);
+    const shared = {
+      host,
+      addresses: owner.addresses,
+      networkOwner: owner.name,
+      note: `uses the network of ${owner.service || owner.name}`,
+    };
+    return [
+      owner,
+      ...(container.sidecars ?? []).map(({ name }) => ({ name, service: serviceNameOf(name) ?? '', ...shared })),
+    ];
+  };
+  return topology.hosts.flatMap(
+    (host) => observationOf(host)?.containers.flatMap((one) => withSidecars(host.name, one)) ?? [],
+  );
 }
 
 function recordedMember(task: Task, host: Host | undefined, { services, networks }: Workloads): Member {

@@ -19,6 +19,7 @@ import {
 } from '../model.ts';
 import { pathsOf } from '../paths.ts';
 import { hostProblemsOf, pathProblemsOf, type Problem } from '../problems.ts';
+import { networkOwnerOf } from '../sidecars.ts';
 import type { TrafficFilter } from '../traffic.ts';
 import { describeIdle } from '../verdict.ts';
 import { encryptsNetwork, type Workloads } from '../workloads.ts';
@@ -68,6 +69,11 @@ export function hostsOf(members: readonly Member[]): string[] {
   return [...new Set(members.flatMap(({ host }) => host || []))].sort(byNumber);
 }
 
+/** The containers whose network namespaces the members use, each as `HOST NAME`. */
+function namespacesOf(members: readonly Member[]): Set<string> {
+  return new Set(members.map(({ host, name, networkOwner = name }) => `${host} ${networkOwner}`));
+}
+
 function membersOn(network: string, members: readonly Member[]): Member[] {
   return members.filter(({ addresses }) => Object.hasOwn(addresses, network));
 }
@@ -81,11 +87,14 @@ function selectWorkloads(
   all: readonly Member[],
   known: readonly Service[],
 ): Pick<Part, 'members' | 'services'> {
-  if (kind === 'service')
+  if (kind === 'service') {
+    // A sidecar's virtual IP, published ports and flows are those of the service whose network it uses, so the part includes that service.
+    const names = [name, networkOwnerOf(known, name)];
     return {
-      members: all.filter(({ service }) => service === name),
-      services: known.filter(({ spec }) => spec.name === name),
+      members: all.filter(({ service }) => names.includes(service)),
+      services: known.filter(({ spec }) => names.includes(spec.name)),
     };
+  }
   if (kind === 'stack') {
     const services = known.filter(({ spec }) => stackOf(spec) === name);
     return { services, members: all.filter(({ service }) => services.some(({ spec }) => spec.name === service)) };
@@ -117,7 +126,7 @@ function selectNetworks(
     ...network,
     encrypted: encryptsNetwork(topology, workloads, network.id),
   }));
-  const own = new Set(members.map(({ host, name }) => `${host} ${name}`));
+  const own = namespacesOf(members);
   const isUsed = ({ id, attachments }: NetworkFacts): boolean =>
     services.some((one) => isAttached(one, id)) ||
     attachments.some(({ host, container }) => own.has(`${host} ${container}`));
@@ -213,7 +222,7 @@ export function narrowTopology(topology: Topology, part: Part): Topology {
   if (part.subject.kind === 'host') return { ...topology, hosts };
   const names = new Set(part.services.map(({ spec }) => spec.name));
   const services = Object.fromEntries(Object.entries(topology.services).filter(([, name]) => names.has(name)));
-  const members = new Set(part.members.map(({ host, name }) => `${host} ${name}`));
+  const members = namespacesOf(part.members);
   const ports = new Set(
     part.services
       .flatMap((one) => expandPorts(one.ports))

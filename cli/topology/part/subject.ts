@@ -37,7 +37,9 @@ export function subjectsOf(topology: Topology, { services, networks }: Omit<Work
   const named = (kind: Subject['kind'], name?: string, id?: string): Subject[] => (name ? [{ kind, name, id }] : []);
   const all = [
     ...hosts.flatMap((host) => named('host', host.name, nodeIdOf(host))),
-    ...containers.flatMap(({ name }) => named('service', serviceNameOf(name))),
+    ...containers
+      .flatMap((one) => [one, ...(one.sidecars ?? [])])
+      .flatMap(({ name }) => named('service', serviceNameOf(name))),
     ...services.flatMap(({ id, spec }) => [...named('service', spec.name, id), ...named('stack', stackOf(spec))]),
     ...topology.hosts
       .flatMap((host) => observationOf(host)?.networks ?? [])

@@ -85,10 +85,9 @@ function placeOf(topology: Topology, host: string, { containerId, networkId }: P
 }
 
 /**
- * Replaces control characters in the text of a firewall rule, because a container with CAP_NET_ADMIN writes its own rules and their
- * comments.
+ * Replaces control characters in a firewall rule or an interface's name, because a container with CAP_NET_ADMIN chooses its own.
  */
-const printable = (text: string): string => text.replaceAll(/\p{Cc}/gu, '?');
+export const printable = (text: string): string => text.replaceAll(/\p{Cc}/gu, '?');
 
 /**
  * Explains why tunnel packets left one host and did not arrive at the other. `underlayAnswers` says whether other traffic passes between

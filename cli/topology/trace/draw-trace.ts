@@ -31,6 +31,8 @@ export interface TraceReport {
   readonly traces: readonly Trace[];
   /** Sources, backends and addresses about which the traces say nothing. */
   readonly untested?: readonly string[];
+  /** Says whose network was traced in place of a sidecar's. */
+  readonly notes?: readonly string[];
   /** A fault that belongs to no single trace, such as a service without a healthy task. */
   readonly reason?: string;
 }
@@ -39,7 +41,8 @@ export function hasFailed(report: TraceReport): boolean {
   return report.traces.length === 0 || [report, ...report.traces].some(({ reason }) => reason !== undefined);
 }
 
-export function drawTrace({ name, addresses, port, traces, untested, reason }: TraceReport, paint: Paint): string[] {
+export function drawTrace(report: TraceReport, paint: Paint): string[] {
+  const { name, addresses, port, traces, untested, notes, reason } = report;
   const isNodes = addresses.length === 0 || traces.some(({ way }) => way.to?.containerId === '');
   const isName = !addresses.includes(name) && !traces.some(({ way }) => way.entry === name);
   const backends = new Set(traces.map(({ way }) => way.to?.containerId ?? way.address)).size;
@@ -54,6 +57,7 @@ export function drawTrace({ name, addresses, port, traces, untested, reason }: T
         ]
       : []),
     ...traces.flatMap((trace) => [...drawOne(trace, port, paint), '']),
+    ...(notes === undefined ? [] : [...notes.map((line) => paint('yellow', line)), '']),
     ...(untested === undefined ? [] : [paint('yellow', `not tested: ${untested.join(', ')}`), '']),
     ...(reason === undefined ? [] : [paint('red', `✗ ${reason}`), '']),
   ].slice(0, -1);

@@ -39,6 +39,11 @@ function servicesOf({ topology, workloads, from }: FailedLookup): Named[] {
   });
 }
 
+/** Whether the name is that of a service, or its alias, on a network of the source. */
+export function isVisibleService(lookup: FailedLookup): boolean {
+  return servicesOf(lookup).some(({ visible }) => visible.includes(lookup.name));
+}
+
 /**
  * Explains why the name of a known service or container does not resolve. Returns undefined for other names, and for a container that the
  * source can reach by address.
@@ -99,7 +104,8 @@ export function explainUnknownName(lookup: FailedLookup, resolver: ResolverTest 
 }
 
 export function containerNames({ hosts }: Topology): string[] {
-  return hosts.flatMap((host) => observationOf(host)?.containers.map(({ name }) => shortName(name)) ?? []);
+  const containers = hosts.flatMap((host) => observationOf(host)?.containers ?? []);
+  return containers.flatMap((one) => [one, ...(one.sidecars ?? [])]).map(({ name }) => shortName(name));
 }
 
 export function describeResolver({ servers }: Pick<ResolverTest, 'servers'>): string {

@@ -1,9 +1,18 @@
 import type { CaptureResult, Listener, PathQuality, ProbeResult } from '../../../proto/model/index.ts';
-import { deniedOn, droppingRule, gatewayOf, lostInTransit, notSent, risenCounter, type Diagnosis } from './causes.ts';
+import {
+  deniedOn,
+  droppingRule,
+  gatewayOf,
+  lostInTransit,
+  notSent,
+  printable,
+  risenCounter,
+  type Diagnosis,
+} from './causes.ts';
 import { meshHop, type Direction, type Hop } from './hops.ts';
 import { attachedNetworks, hostNamed, networksOf, observationOf, shortName, type Topology } from '../model.ts';
 import { describeLoss, type Tunnel } from '../paths.ts';
-import type { TracePath } from './trace-path.ts';
+import { contains, isLoopback, type TracePath } from './trace-path.ts';
 
 /** What a probe and its packet captures showed. The pure functions in this file draw the conclusion from it. */
 
@@ -17,6 +26,8 @@ export interface Evidence extends Pick<ProbeResult, 'outcome'> {
   readonly listeners?: readonly Listener[] | undefined;
   /** Whether other traffic passes between the hosts of `brokenTunnel`. */
   readonly underlayAnswers?: boolean | undefined;
+  /** Whether the destination answers the source's host itself. Tested only if `leftCluster`. */
+  readonly answersHost?: boolean | undefined;
 }
 
 /** The first hop that packets did not pass. */
@@ -34,6 +45,8 @@ export function explainFailure(evidence: Evidence): Diagnosis {
     wrongAddress(evidence) ??
     wrongTranslation(evidence) ??
     droppingRule(topology, captures) ??
+    ownInterface(evidence) ??
+    macvlanAndHost(evidence) ??
     locate(evidence)
   );
 }
@@ -88,7 +101,9 @@ export function closedPort({ path, port: original, hops, listeners }: Evidence):
   if (listeners === undefined || path.to === undefined || hops.at(-1)?.there !== 'passed') return undefined;
   const port = path.published?.targetPort ?? original;
   const name = shortName(path.to.container);
-  const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map((each) => each.port))];
+  const open = [
+    ...new Set(listeners.filter(({ loopback }) => !loopback || isLoopback(path.address)).map((each) => each.port)),
+  ];
   if (open.includes(port)) return undefined;
   const reason = listeners.some((each) => each.port === port)
     ? `${name} listens on port ${port} on loopback only (127.0.0.1): bind the application to 0.0.0.0`
@@ -141,6 +156,42 @@ function wrongTranslation({ topology, path: { from, to, gateway, published } }: 
   return reason === undefined ? undefined : { cause: 'kernel', reason };
 }
 
+/** The diagnosis for packets that a container sends into an interface that belongs to none of its networks, such as a VPN's. */
+function ownInterface({ topology, path: { from, to }, hops, captures }: Evidence): Diagnosis | undefined {
+  const lost = firstBreak(hops);
+  const sender = lost?.direction === 'there' ? from : to;
+  if (lost?.before?.kind !== 'container' || lost.hop[lost.direction] !== 'missed' || sender === undefined)
+    return undefined;
+  const attached = hostNamed(topology, sender.host)?.containers.find(({ id }) => id === sender.containerId)?.devices;
+  const device = captures
+    .get(sender.host)
+    ?.hops.find(({ id, way, leaving }) => id === sender.containerId && way === lost.direction && leaving)?.device;
+  if (!device || attached?.some(({ name }) => name === device) !== false) return undefined;
+  const name = shortName(sender.container);
+  const result = lost.direction === 'there' ? 'and nothing comes back' : 'instead of back to the client';
+  const packets = lost.direction === 'there' ? 'the packets' : 'its replies';
+  return {
+    cause: 'no-route',
+    reason: `${name} routes ${packets} into its own interface ${printable(device)}, ${result}: check the routes in that container, and its VPN if it runs one`,
+  };
+}
+
+/** The diagnosis for a connection between a macvlan interface and its own host, in either direction. The kernel never delivers that. */
+function macvlanAndHost({ topology, path: { from, to, address, network }, outcome }: Evidence): Diagnosis | undefined {
+  if (to !== undefined || outcome === 'refused') return undefined;
+  const isOnHost = ({ host, addresses }: { host: string; addresses: readonly string[] }): boolean =>
+    host === from.host && addresses.includes(address);
+  const isToHost = network.driver === 'macvlan' && hostNamed(topology, from.host)?.addresses?.includes(address);
+  const lan = isToHost
+    ? network
+    : networksOf(topology).find(({ driver, attachments }) => driver === 'macvlan' && attachments.some(isOnHost));
+  if (lan === undefined) return undefined;
+  return {
+    cause: 'no-route',
+    reason: `Linux passes no packets between ${from.host} and its own containers on the macvlan network ${lan.name}; connect through an overlay network instead`,
+  };
+}
+
 function locate(evidence: Evidence): Diagnosis {
   const { topology, path, outcome, hops, captures } = evidence;
   const lost = firstBreak(hops);
@@ -182,10 +233,36 @@ function betweenHosts(evidence: Evidence, { direction, hop, before }: Break): Di
     };
   }
   if (direction === 'there' || before !== undefined || !isUnobserved(path)) return undefined;
-  const node = topology.hosts.find(({ address }) => address === path.address);
   const result = outcome === 'silent' ? 'nothing comes back' : 'an error comes back';
-  const place = node === undefined ? 'the fault is outside the cluster' : `node ${node.name} could not be examined`;
-  return { cause: 'underlay', reason: `packets leave ${hop.host} for ${path.address}, but ${result}: ${place}` };
+  const symptom = `packets leave ${hop.host} for ${path.address}, but ${result}`;
+  if (evidence.answersHost)
+    return unknown(
+      `${symptom}, although ${hop.host} itself gets an answer: check that its NAT and routing rules treat containers' packets like its own`,
+    );
+  return { cause: 'underlay', reason: `${symptom}: ${placeBeyond(topology, path)}` };
+}
+
+/** Where the fault is if packets have left the last hop that can be observed. */
+function placeBeyond(topology: Topology, { from, address, network }: TracePath): string {
+  const node = topology.hosts.find((host) => host.address === address);
+  if (node !== undefined) return `node ${node.name} could not be examined`;
+  const networks = networksOf(topology);
+  const owner = networks.flatMap(({ attachments }) => attachments).find(({ addresses }) => addresses.includes(address));
+  if (owner !== undefined) return `${shortName(owner.container)} on ${owner.host} has that address`;
+  const other = networks.find(
+    ({ id, driver, subnets }) =>
+      id !== network.id && driver === 'overlay' && subnets.some((cidr) => contains(cidr, address)),
+  );
+  return other === undefined
+    ? 'the fault is outside the cluster'
+    : `the address is in the subnet of network ${other.name}, to which ${shortName(from.container)} is not attached`;
+}
+
+/** Whether a container's packets were forwarded out of the cluster by its host, and no reply came back. */
+export function leftCluster({ path, hops }: Evidence): boolean {
+  const lost = firstBreak(hops);
+  const isForwarded = path.from.containerId !== '' && isUnobserved(path) && lost?.hop.kind === 'host';
+  return isForwarded && lost.direction === 'back' && lost.hop.back === 'missed';
 }
 
 const unknown = (reason: string): Diagnosis => ({ cause: 'unknown', reason });
@@ -212,6 +289,8 @@ function refusal(evidence: Evidence): Diagnosis {
 function noRoute({ topology, path: { from, network, to } }: Evidence): Diagnosis {
   const own = attachedNetworks(topology, from);
   const name = shortName(from.container);
+  if (network.driver === 'macvlan' && to === undefined)
+    return { cause: 'address', reason: `nothing on the LAN of network ${network.name} answers for this address` };
   if (network.id !== '' && to === undefined)
     return { cause: 'address', reason: `no container on network ${network.name} has this address` };
   if (network.id === '' && own.length > 0 && own.every(({ internal }) => internal))

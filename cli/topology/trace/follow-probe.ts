@@ -3,7 +3,15 @@ import { isLossy } from '../../../proto/model/network/path-health.ts';
 import type { Agents, CaptureQuery } from '../agents.ts';
 import type { Diagnosis } from './causes.ts';
 import type { Trace } from './draw-trace.ts';
-import { brokenTunnel, closedPort, explainBlackHole, explainFailure, explainLoss, type Evidence } from './explain.ts';
+import {
+  brokenTunnel,
+  closedPort,
+  explainBlackHole,
+  explainFailure,
+  explainLoss,
+  leftCluster,
+  type Evidence,
+} from './explain.ts';
 import { hopsOf } from './hops.ts';
 import { hostNamed, supportsDiagnosis } from '../model.ts';
 import { pathProblem, pathsOf } from '../paths.ts';
@@ -11,7 +19,7 @@ import { explainPolicy, isDenied } from '../policy.ts';
 import { duplicatesOf } from '../problems.ts';
 import { candidatesOf, withRouteTaken } from './published-path.ts';
 import { diagnoseWireguard, underlayAnswers } from './trace-nodes.ts';
-import type { TracePath } from './trace-path.ts';
+import { hostEndpoint, type TracePath } from './trace-path.ts';
 
 type Attempt = Evidence & ProbeResult;
 
@@ -100,14 +108,23 @@ async function diagnoseNetwork(agents: Agents, path: TracePath, first: Attempt):
   if (last.outcome !== 'answered') {
     const tunnel = brokenTunnel(last.path, last.hops);
     const wireguard = tunnel?.encrypted ? await diagnoseWireguard(agents, tunnel) : undefined;
+    const answersHost = leftCluster(last) && (await hostGetsAnswer(agents, path, port));
     const diagnosis =
-      wireguard ?? explainFailure({ ...last, underlayAnswers: tunnel && (await underlayAnswers(agents, tunnel)) });
+      wireguard ??
+      explainFailure({ ...last, answersHost, underlayAnswers: tunnel && (await underlayAnswers(agents, tunnel)) });
     return traceOf(last, quality, (tunnel && meshFault(last)) ?? diagnosis);
   }
   // For a TCP port outside the cluster, do not report dropped large echo requests as an MTU black hole, because such machines may drop them
   // and still serve TCP.
   const isBlackHole = quality?.droppedBytes !== undefined && (path.to !== undefined || port === 0);
   return traceOf(last, quality, isBlackHole ? explainBlackHole(quality) : meshFault(last));
+}
+
+/** Repeats a container's probe from its host. If that one is answered, the destination and the way there are not at fault. */
+async function hostGetsAnswer(agents: Agents, { from, address }: TracePath, port: number): Promise<boolean> {
+  if (!supportsDiagnosis(agents.topology, from.host)) return false;
+  const { outcome } = await agents.probe(hostEndpoint(from.host), { address, port });
+  return outcome === 'answered' || outcome === 'refused';
 }
 
 function traceOf({ topology, path, tookMs, hops }: Attempt, quality?: PathQuality, diagnosis?: Diagnosis): Trace {

@@ -9,6 +9,7 @@ import { containerNames } from './explain-name.ts';
 import { observationOf, supportsDiagnosis, type Topology } from '../model.ts';
 import { policyDelayMs } from '../policy.ts';
 import { findHost, requireDiagnosis, requireHost } from '../resolve.ts';
+import { networkOwnerOf, sharesNetwork } from '../sidecars.ts';
 import { traceFromAll } from './trace-connection.ts';
 import { traceNodes } from './trace-nodes.ts';
 import { findContainers, hostEndpoint, parseTarget, type TraceEndpoint } from './trace-path.ts';
@@ -101,7 +102,10 @@ function findHostSource(topology: Topology, workloads: Workloads, reference: str
   ];
   const inStack = workloads.services.find(({ spec }) => spec.name.endsWith(`_${reference}`))?.spec.name;
   const close = service === undefined ? (inStack ?? closestWord(reference, names)) : undefined;
-  const hint = close === undefined ? 'see `tsctl network topology`' : `did you mean "${close}"?`;
+  const guess = close === undefined ? 'see `tsctl network topology`' : `did you mean "${close}"?`;
+  // An older agent does not report its sidecars.
+  const owner = networkOwnerOf(workloads.services, reference);
+  const hint = owner === reference ? guess : `${sharesNetwork(reference, owner)}, so trace from that`;
   throw new AppError(
     'notFound',
     (service && noHealthyTask(workloads, service)) ??

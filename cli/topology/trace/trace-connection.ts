@@ -8,10 +8,11 @@ import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { publishes } from '../../../proto/model/network/port-range.ts';
 import { shortName } from '../model.ts';
 import { untestedBackends } from './published-path.ts';
-import { addressesOf, preferIpv4 } from '../resolve.ts';
+import { addressesOf, ownerOfDestination, preferIpv4 } from '../resolve.ts';
+import { sharesNetwork } from '../sidecars.ts';
 import { backendsOf, pathTo, type TraceEndpoint } from './trace-path.ts';
 import { furtherSources } from './trace-sources.ts';
-import { noHealthyTask } from '../workloads.ts';
+import { noHealthyTask, unreachablePorts } from '../workloads.ts';
 
 const concurrentTraces = 8;
 
@@ -30,10 +31,19 @@ interface SourceReport extends Pick<TraceReport, 'addresses' | 'traces'> {
 /** Traces from `lookup.from` and from some of the `others`, which are further tasks of its service. */
 export async function traceFromAll(
   agents: Agents,
-  lookup: FailedLookup,
+  asked: FailedLookup,
   others: readonly TraceEndpoint[],
   options: TraceOptions,
 ): Promise<TraceReport> {
+  const { sidecar, container } = asked.from;
+  const owner = ownerOfDestination(asked);
+  const lookup = { ...asked, name: owner ?? asked.name };
+  const notes = [
+    ...(sidecar === undefined ? [] : [sharesNetwork(shortName(sidecar), shortName(container))]),
+    ...(owner === undefined
+      ? []
+      : [`${sharesNetwork(asked.name, owner)}, and has no DNS name of its own, so programs must connect to ${owner}`]),
+  ];
   const resolved = await addressesOf(agents, lookup);
   const targetCount = targetsOf(lookup, preferIpv4(resolved).addresses).length;
   const { chosen, untested: skipped } = furtherSources(lookup.from, others, lookup.workloads, targetCount);
@@ -58,6 +68,7 @@ export async function traceFromAll(
     port: options.port,
     traces: reports.flatMap(({ traces }) => traces),
     ...(untested.length === 0 ? {} : { untested }),
+    ...(notes.length === 0 ? {} : { notes }),
     ...(reason === '' ? {} : { reason }),
   };
 }
@@ -94,6 +105,9 @@ async function traceFrom(
   );
   const reason =
     (service && noHealthyTask(workloads, service)) ??
+    (service && virtual.length === 0 && traces.some((one) => one.reason)
+      ? unreachablePorts(workloads, service)
+      : undefined) ??
     (await testVirtualAddresses(agents, from, { addresses: virtual, port, traces })) ??
     problemWithFlowsTo(audit, addresses);
   return { addresses, traces, untested, reason };

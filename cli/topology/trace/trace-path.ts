@@ -23,6 +23,8 @@ export interface TraceEndpoint {
   /** The container's ID, or empty if the endpoint is the host itself. */
   readonly containerId: string;
   readonly container: string;
+  /** The container that the user named, if that one only uses the network of `container`. */
+  readonly sidecar?: string;
 }
 
 export const hostEndpoint = (host: string): TraceEndpoint => ({ host, containerId: '', container: host });
@@ -65,22 +67,28 @@ export interface TracePath {
   readonly published?: PublishedRoute;
 }
 
-/** Containers by name, ID or ID prefix. `shop_web.1` is the task in that slot, and `shop_web` any task of the service. */
+/**
+ * Containers by name, ID or ID prefix. `shop_web.1` is the task in that slot, and `shop_web` any task of the service. A sidecar's name
+ * leads to the container whose network it uses.
+ */
 export function findContainers({ hosts }: Topology, reference: string): TraceEndpoint[] {
   const all = hosts.flatMap((host) =>
-    (observationOf(host)?.containers ?? []).map(({ id, name }) => ({
-      host: host.name,
-      containerId: id,
-      container: name,
-    })),
+    (observationOf(host)?.containers ?? []).flatMap((owner) => {
+      const endpoint = { host: host.name, containerId: owner.id, container: owner.name };
+      return [
+        { id: owner.id, name: owner.name, endpoint },
+        ...(owner.sidecars ?? []).map((one) => ({ ...one, endpoint: { ...endpoint, sidecar: one.name } })),
+      ];
+    }),
   );
-  const rules: ((endpoint: TraceEndpoint) => boolean)[] = [
-    ({ container, containerId }) => container === reference || containerId === reference,
-    ({ container }) => shortName(container) === reference,
-    ({ container }) => shortName(container).replace(/\.[^.]+$/, '') === reference,
-    ({ containerId }) => reference.length >= 4 && containerId.startsWith(reference),
+  const rules: ((container: { id: string; name: string }) => boolean)[] = [
+    ({ name, id }) => name === reference || id === reference,
+    ({ name }) => shortName(name) === reference,
+    ({ name }) => shortName(name).replace(/\.[^.]+$/, '') === reference,
+    ({ id }) => reference.length >= 4 && id.startsWith(reference),
   ];
-  return rules.map((rule) => all.filter(rule)).find((found) => found.length > 0) ?? [];
+  const found = rules.map((rule) => all.filter(rule)).find(({ length }) => length > 0) ?? [];
+  return [...new Map(found.map(({ endpoint }) => [`${endpoint.host} ${endpoint.containerId}`, endpoint])).values()];
 }
 
 /** Parses a destination such as `api`, `api:8080`, `10.0.1.7:80`, `fd00::7` or `[fd00::7]:80`. The port is 0 if none is given. */
@@ -136,7 +144,14 @@ export function gatewaysOf(topology: Topology, { host, containerId }: TraceEndpo
   );
 }
 
+export const isLoopback = (address: string): boolean => address === '::1' || address.startsWith('127.');
+
+const noNetwork = { id: '', name: '', driver: '' };
+
 export function pathTo(topology: Topology, from: TraceEndpoint, address: string): TracePath {
+  const dataPathPort = dataPathPortOf(topology.hosts);
+  if (from.containerId !== '' && isLoopback(address))
+    return { from, to: from, sender: address, address, dataPathPort, network: noNetwork };
   const containerAddresses = containerAddressesOf(topology);
   const own = containerAddresses.filter(({ containerId }) => containerId === from.containerId);
   const networks = hostNamed(topology, from.host)?.networks ?? [];
@@ -151,20 +166,18 @@ export function pathTo(topology: Topology, from: TraceEndpoint, address: string)
       each.networkId === network?.id &&
       (network.driver !== 'bridge' || each.host === from.host),
   );
-  const dataPathPort = dataPathPortOf(topology.hosts);
   if (network === undefined || network.gateways?.includes(address)) {
     // A gateway's own address stands for the host, and is reached through that gateway instead of the default route.
     const entry = network === undefined ? nodeAt(topology, from, address) : from.host;
     const gateway = gatewaysOf(topology, from).find(
       ({ id, inner, isDefault }) => isIpv6(inner) === isIpv6(address) && (network ? id === network.id : isDefault),
     );
-    const outside = { id: '', name: '', driver: '' };
     return {
       from,
       sender: '',
       address,
       dataPathPort,
-      network: outside,
+      network: noNetwork,
       ...(entry && { entry }),
       ...(gateway && { gateway }),
     };
@@ -195,7 +208,7 @@ function nodeAt(topology: Topology, from: TraceEndpoint, address: string): strin
 
 const isIpv6 = (address: string): boolean => address.includes(':');
 
-function contains(cidr: string, text: string): boolean {
+export function contains(cidr: string, text: string): boolean {
   const [subnet, address] = [parseCidr(cidr), parseAddress(text)];
   return subnet !== undefined && address !== undefined && containsAddress(subnet, address);
 }

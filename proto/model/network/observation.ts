@@ -53,6 +53,8 @@ export interface ObservedContainer {
   readonly devices: readonly ObservedDevice[];
   /** Addresses that were added inside the container rather than assigned to it. */
   readonly unassignedAddresses?: readonly string[];
+  /** The other containers that use this one's network namespace. Absent if there are none, and for older agents. */
+  readonly sidecars?: readonly Pick<ObservedContainer, 'id' | 'name'>[];
 }
 
 export interface ObservedDevice {
