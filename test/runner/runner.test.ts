@@ -96,13 +96,14 @@ describe("the project's tests", () => {
     for (const [need, labs] of Object.entries(labsOfGate)) for (const lab of labs) assert.ok(gate.has(lab), need);
   });
 
-  it("include those of agent/network a second time, on Debian's kernel", () => {
+  it('include those of agent/network again, on the kernels of Debian 12 and 13', () => {
     const pure = new Set(names('pure'));
     const others = names('agent/network').filter((path) => !pure.has(path));
-    for (const name of ['policies', 'support']) assert.ok(others.includes(`agent/network/policy/${name}.test.ts`));
+    for (const name of ['policy/policies', 'policy/support', 'multicast/multicast', 'ports/ranges'])
+      assert.ok(others.includes(`agent/network/${name}.test.ts`), name);
     assert.deepEqual(
       names('vm'),
-      others.map((path) => `vm/${path}`),
+      [12, 13].flatMap((release) => others.map((path) => `vm/${release}/${path}`)),
     );
   });
 

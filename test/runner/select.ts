@@ -3,9 +3,9 @@ import { basename, dirname } from 'node:path';
 import { isTestCode, kindOf, loadedBy, type Kind, type Sources } from './kinds.ts';
 
 export interface Job {
-  /** A `vm` job repeats a test file on Debian's kernel. */
+  /** A `vm` job repeats a test file on the kernel of a Debian release. */
   readonly kind: Kind | 'check' | 'vm';
-  /** The name of a check, or the path of a test file. That of a `vm` job begins with `vm/`. */
+  /** The name of a check, or the path of a test file. That of a `vm` job is `vm/RELEASE/PATH`. */
   readonly name: string;
 }
 
@@ -29,8 +29,9 @@ export const labsOfGate: Readonly<Record<string, readonly string[]>> = {
 };
 /** What these tests exercise depends on the kernel's version and configuration. */
 const kernelTests = /^agent\/network\//;
+const debianReleases = [12, 13];
 /** The groups that are too long for one CI job, and the number of parts into which each is divided. */
-const partCounts: Readonly<Record<string, number>> = { 'full-lab': 4, 'full-long': 3 };
+const partCounts: Readonly<Record<string, number>> = { 'full-lab': 4, 'full-long': 3, 'full-vm': 2 };
 /** The seeds and crash points of a sweep that its sample in the gate leaves out. */
 const restOfSweep = /^test\/sim\/.*\.full\.test\.ts$/;
 /** Every program reads or depends on these without importing them. */
@@ -43,13 +44,15 @@ export function allJobs(sources: Sources): Job[] {
   return [
     ...checks.map((name): Job => ({ kind: 'check', name })),
     ...tests,
-    ...repeated.map(({ name }): Job => ({ kind: 'vm', name: `vm/${name}` })),
+    ...debianReleases.flatMap((release) =>
+      repeated.map(({ name }): Job => ({ kind: 'vm', name: `vm/${release}/${name}` })),
+    ),
   ];
 }
 
 /** The test file that a job runs. */
 export function fileOf({ kind, name }: Job): string {
-  return kind === 'vm' ? name.slice('vm/'.length) : name;
+  return kind === 'vm' ? name.replace(/^vm\/\d+\//, '') : name;
 }
 
 function isQuick({ kind, name }: Job): boolean {
