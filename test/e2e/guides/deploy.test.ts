@@ -151,7 +151,10 @@ describe('the guides to deploying work as written', { skip }, () => {
 
   test('secrets-and-configs.md', () => follow('secrets-and-configs.md'));
 
-  test('networking.md', async () => {
+  test('networking.md', async (t) => {
+    t.after(() => asUser(cluster, 'tsctl cluster update --network-layout compose'));
+    const query = (sql: string): Promise<string> =>
+      inProject(`tsctl stack exec db psql -U postgres -c "${sql}" </dev/null`);
     const canConnect = async (): Promise<boolean> =>
       (await asUser(cluster, 'curl -4 -sS -m 2 http://vm1:8080')).code === 0;
     await follow('networking.md', {
@@ -168,6 +171,19 @@ describe('the guides to deploying work as written', { skip }, () => {
           await onHost(cluster, 'h1', ['sh', '-ec', rule.replace('-I', '-D')]);
           assert.equal(await canConnect(), true);
           await inProject('tsctl stack exec web nc db 5432 </dev/null');
+        },
+        "Change a network's layout": async () => {
+          await inProject(
+            `tsctl stack rm --volumes shop; tsctl cluster update --network-layout swarm; tsctl stack deploy`,
+          );
+          assert.match(await inProject('tsctl network topology shop_backend'), /layout swarm/);
+          await query("create table orders as select 'order 1' as name");
+        },
+      },
+      afterCommand: {
+        'tsctl network topology shop_backend2': async () => {
+          assert.match(await query('select name from orders'), /order 1/);
+          await inProject('tsctl network trace shop_web db:5432');
         },
       },
       repeated: /^tsctl network topology/,
