@@ -28,13 +28,37 @@ async function assertReachable(url: string, from?: Replica): Promise<void> {
   await eventually(`${from?.host ?? 'a client'} reaches ${url}`, async () => (await fetch()).includes(' to '));
 }
 
-/** Outbound traffic, the overlay, and the routing mesh in both directions and families. */
+/** Each task has a UDP range of its own, and answers on a port in its middle. */
+const udpPortOf = (number: number): number => 20_500 + 1000 * number;
+const datagrams = [process.execPath, join(import.meta.dirname, 'datagrams.ts')];
+const enter = ({ task }: Replica): string[] => [
+  'nsenter',
+  `--net=/run/tallship/network/namespaces/${task.status.containerId}`,
+];
+
+async function assertAnswered(address: string, port: number, from?: Replica): Promise<void> {
+  const ask = [...(from === undefined ? [] : enter(from)), ...datagrams, 'ask', address, String(port)];
+  await eventually(
+    `${from?.host ?? 'a client'} gets an answer from ${address}, UDP port ${port}`,
+    async () => (await onHost(cluster, from?.host ?? 'router', ask)) === `port ${port}`,
+  );
+}
+
+/** Outbound traffic, the overlay with multicast and broadcast, and the routing mesh with port ranges, in both directions and families. */
 async function assertConnected(): Promise<void> {
   await assertReachable(outside, tasks[0]);
   await assertReachable('http://one/', tasks[1]);
+  for (const group of ['239.1.2.3', '255.255.255.255']) {
+    await assertAnswered(group, udpPortOf(2), tasks[0]);
+    await assertAnswered(group, udpPortOf(1), tasks[1]);
+  }
   for (const address of cluster.hosts.flatMap(lab.addressesOf))
-    for (const port of [8081, 8082])
-      await assertReachable(`http://${address.includes(':') ? `[${address}]` : address}:${port}/`);
+    for (const number of [1, 2]) {
+      for (const port of [`808${number}`, `8${number}05`])
+        await assertReachable(`http://${address.includes(':') ? `[${address}]` : address}:${port}/`);
+      // Only the first ports of a long range are relayed from IPv6 to a program that listens on IPv4.
+      if (!address.includes(':')) await assertAnswered(address, udpPortOf(number));
+    }
 }
 
 async function assertConnectedWhenEncrypted(reload: string): Promise<void> {
@@ -57,11 +81,19 @@ before(async () => {
   await pushImage(cluster.lab, { name: 'test/box:1', programs: [], overlay: www, command, exposedPorts: [] });
   const service = (number: number): object => ({
     image: cluster.image,
-    ports: [`808${number}:80`],
+    ports: [
+      `808${number}:80`,
+      `8${number}00-8${number}09:75-84`,
+      `2${number}000-2${number}999:2${number}000-2${number}999/udp`,
+    ],
     deploy: { placement: { constraints: [`node.hostname==h${number}`] } },
   });
   await deploy(cluster, 'app', { services: { one: service(1), two: service(2) } });
   for (const name of ['app_one', 'app_two']) tasks.push(...(await converged(cluster, name, 1)));
+  for (const [index, task] of tasks.entries()) {
+    const server = [...enter(task), ...datagrams, 'serve', String(udpPortOf(index + 1))];
+    await onHost(cluster, task.host, ['sh', '-c', 'setsid "$@" >/dev/null 2>&1 </dev/null &', 'sh', ...server]);
+  }
   for (const host of ['router', 'h1']) await onHost(cluster, host, ['sh', '-ec', serveOnHost]);
   await assertReachable('http://192.168.91.11:8000/');
   await onHost(cluster, 'h1', ['bash', join(import.meta.dirname, 'set-up-host'), join(programs[0] ?? '', '../..')]);
