@@ -4,6 +4,7 @@ import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
 import { formatVersion } from '../proto/model/cluster/format-version.ts';
 import { releaseWatchMsDefault } from '../proto/model/services/release-watch.ts';
 import { copyIntervalMsDefault } from '../proto/model/data/replication-options.ts';
+import { hasPool, newClusterPools } from '../proto/model/network/address-plan.ts';
 import { networkLayoutDefault } from '../proto/model/network/layout.ts';
 import { builtInNetworks } from './api/network/change-network.ts';
 import { setAutolock } from './api/cluster/key-settings.ts';
@@ -36,9 +37,14 @@ export async function restoreCluster(store: Store, { nodeId, hostname }: Manager
 }
 
 /** The first transaction of a new cluster: the cluster, this node as its manager, and the networks that always exist. */
-export async function seedCluster(store: Store, config: ManagerConfig): Promise<void> {
+export async function seedCluster(
+  store: Store,
+  config: Pick<ManagerConfig, 'init' | 'nodeId' | 'hostname'>,
+): Promise<void> {
   const { init, nodeId, hostname } = config;
   if (init === undefined) throw new Error('mode init requires the "init" section in the configuration');
+  const spec = init.spec as ClusterSpecInput;
+  const { addressPools = [] } = spec;
   await store.update((tx) => {
     tx.create('CLUSTER', {
       id: init.clusterId,
@@ -49,7 +55,8 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
         networkLayout: networkLayoutDefault,
         standbyRenewal: true,
         dataPathDetours: true,
-        ...(init.spec as ClusterSpecInput),
+        ...spec,
+        addressPools: hasPool(addressPools, 4) ? addressPools : [...addressPools, ...newClusterPools()],
       },
       rootKey: init.rootKey,
       rootCertificate: init.rootCertificate,

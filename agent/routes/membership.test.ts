@@ -140,7 +140,10 @@ describe('the recovery of a cluster', () => {
   it('accepts addresses but no settings, and splits the cluster only if forced', async () => {
     assert.equal((await init({ AdvertiseAddr: '10.0.0.1', ListenAddr: '0.0.0.0:2999', SubnetSize: 26 })).status, 200);
     const first = await config();
-    assert.deepEqual(first.init?.spec.addressPools, [{ cidr: '10.0.0.0/8', subnetPrefix: 26 }]);
+    assert.deepEqual(
+      first.init?.spec.addressPools,
+      ['10.213.0.0/16', '10.64.0.0/12', '172.16.0.0/16', '198.18.0.0/16'].map((cidr) => ({ cidr, subnetPrefix: 26 })),
+    );
 
     const settings = { Availability: 'drain', DefaultAddrPool: ['10.9.0.0/16'], SubnetSize: 26 };
     const refused = await init({ ForceNewCluster: true, ...settings });

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { Clock } from '../../proto/base/index.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
-import { defaultDataPathPort } from '../../proto/model/network/address-plan.ts';
-import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/index.ts';
+import { defaultDataPathPort, newClusterPools } from '../../proto/model/network/address-plan.ts';
+import { isEqual, problemsOfCluster } from '../../proto/model/index.ts';
 import { AppError, connect, decode, encode } from '../../proto/rpc/index.ts';
 import type { Fault } from '../../proto/model/health/faults/fault.ts';
 import type { StateEncryption } from '../encryption/index.ts';
@@ -213,9 +213,11 @@ function specOf(request: Partial<z.infer<typeof initRequest>>): ClusterSpecInput
   const subnetPrefix =
     request.SubnetSize === undefined || request.SubnetSize === 0 ? defaultSubnetSize : request.SubnetSize;
   const asked = request.DefaultAddrPool ?? [];
-  // A subnet size without an address pool applies to the default pool.
-  const cidrs = asked.length === 0 && subnetPrefix !== defaultSubnetSize ? [defaultIpv4Pool.cidr] : asked;
-  const addressPools = cidrs.map((cidr) => ({ cidr, subnetPrefix }));
+  // A subnet size without an address pool applies to the default pools.
+  const addressPools =
+    asked.length === 0 && subnetPrefix !== defaultSubnetSize
+      ? newClusterPools(subnetPrefix)
+      : asked.map((cidr) => ({ cidr, subnetPrefix }));
   const base = decode(
     'ClusterSpec',
     encode('ClusterSpec', { name: 'default', addressPools, dataPathPort: request.DataPathPort ?? 0 }),

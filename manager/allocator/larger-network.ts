@@ -1,6 +1,6 @@
 import { listSome } from '../../proto/base/text/list-some.ts';
 import { formatCidr, type Network } from '../../proto/model/index.ts';
-import { stackOf } from '../../proto/model/stacks/stack.ts';
+import { replacementAdvice } from '../../proto/model/network/replacement-advice.ts';
 import type { View } from '../store/index.ts';
 import { limitOf } from './address-pool.ts';
 import { meshSubnet } from './mesh.ts';
@@ -9,10 +9,7 @@ import { subnetContext, unusedSubnet } from './subnets.ts';
 /** The smallest subnet that is suggested. */
 const prefixMax = 24;
 
-/**
- * Tells the user how to move to a network with room for twice the `needed` addresses. A network never changes its subnet, so the advice
- * names an unused name and an unused subnet.
- */
+/** Tells the user how to move to a network with room for twice the `needed` addresses. */
 export function largerNetworkAdvice(view: View, network: Network, needed: number): string {
   const fixed = view
     .servicesUsing(network.id)
@@ -25,25 +22,12 @@ export function largerNetworkAdvice(view: View, network: Network, needed: number
 }
 
 function moveAdvice(view: View, network: Network, needed: number): string {
-  const { name, driver } = network.spec;
+  const { driver } = network.spec;
   const cluster = view.cluster();
   const prefix = Math.min(prefixMax, 32 - Math.ceil(Math.log2(2 * needed + 3)));
   const context = cluster && subnetContext(view, { cluster, networks: view.list('NETWORK'), mesh: meshSubnet(view) });
   const unused = driver === 'overlay' && context ? unusedSubnet(prefix, context) : undefined;
   if (unused === undefined)
     return `move its services to a network with another name and a larger, unused ${limitOf(network.subnets)}`;
-  const [subnet, next] = [formatCidr(unused), unusedName(view, name)];
-  if (stackOf(network.spec) !== undefined)
-    return `replace the network by setting \`name: ${next}\` and \`ipam: { config: [{ subnet: ${subnet} }] }\` for it in the Compose file, and deploy`;
-  return (
-    `run \`tsctl network create --driver overlay --subnet ${subnet} ${next}\`, and move each of its services with ` +
-    `\`tsctl service update --network-rm ${name} --network-add ${next} SERVICE\``
-  );
-}
-
-function unusedName(view: View, name: string): string {
-  for (let number = 2; ; number += 1) {
-    const candidate = `${name.slice(0, 56)}-${number}`;
-    if (view.byName('NETWORK', candidate) === undefined) return candidate;
-  }
+  return replacementAdvice(network.spec, formatCidr(unused), (name) => view.byName('NETWORK', name) !== undefined);
 }

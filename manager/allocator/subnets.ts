@@ -2,7 +2,6 @@ import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import {
   addressPools,
   cidrAt,
-  containsAddress,
   defaultIpv4Pool,
   formatAddress,
   formatCidr,
@@ -10,13 +9,13 @@ import {
   overlaps,
   parseAddress,
   parseCidr,
-  sizeOf,
-  type Address,
   type Cidr,
   type Cluster,
   type Family,
   type Network,
 } from '../../proto/model/index.ts';
+import { fallbackRanges } from '../../proto/model/network/address-plan.ts';
+import { findFreeSubnet } from '../../proto/model/network/free-subnet.ts';
 import type { View } from '../store/index.ts';
 
 /** What a new subnet must not overlap. */
@@ -40,19 +39,10 @@ export function subnetContext(view: View, rest: Pick<SubnetContext, 'cluster' | 
   };
 }
 
-/**
- * Address pools that are tried after the default pool, for hosts that route all of 10.0.0.0/8. Neither overlaps the default pools for
- * bridge networks.
- */
-const fallbackPools = ['172.16.0.0/16', '198.18.0.0/16'];
-
 interface Occupied {
   readonly cidr: Cidr;
   readonly owner: string;
 }
-
-/** The most candidate subnets that one search tries, which bounds the time spent on an exhausted pool. */
-const candidatesMax = 100_000;
 
 /**
  * Returns the subnets in the network's spec, plus one from the address pools for each required IP family that the spec omits. Returns an
@@ -131,35 +121,11 @@ function freeSubnet(
   prefix?: number,
 ): Cidr | undefined {
   const pools = addressPools(cluster);
-  if (pools.includes(defaultIpv4Pool)) pools.push(...fallbackPools.map((cidr) => ({ ...defaultIpv4Pool, cidr })));
-  for (const { cidr, subnetPrefix } of pools) {
-    const pool = parseCidr(cidr);
-    const found =
-      pool?.family === family ? freeIn(pool, Math.max(prefix ?? subnetPrefix, pool.prefix), occupied) : undefined;
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-/**
- * Finds a free subnet in the pool. The search starts at the highest subnet in use, so that a removed network's addresses are reused as late
- * as possible, and then wraps around to the start of the pool.
- */
-function freeIn(pool: Cidr, prefix: number, occupied: readonly Occupied[]): Cidr | undefined {
-  const inPool = occupied.filter((other) => overlaps(pool, other.cidr)).map((other) => other.cidr);
-  const own = inPool.filter((cidr) => cidr.prefix === prefix).map((cidr) => cidr.base);
-  const highest = own.reduce((a, b) => (a > b ? a : b), pool.base);
-  return search(pool, prefix, highest, inPool) ?? search(pool, prefix, pool.base, inPool);
-}
-
-function search(pool: Cidr, prefix: number, from: bigint, inPool: readonly Cidr[]): Cidr | undefined {
-  let at: Address = { family: pool.family, value: from };
-  for (let tried = 0; tried < candidatesMax && containsAddress(pool, at); tried += 1) {
-    const candidate = cidrAt(at, prefix);
-    const conflict = inPool.find((other) => overlaps(other, candidate));
-    if (conflict === undefined) return candidate;
-    const widest = conflict.prefix < prefix ? conflict : candidate;
-    at = { family: pool.family, value: widest.base + sizeOf(widest) };
-  }
-  return undefined;
+  if (pools.includes(defaultIpv4Pool)) pools.push(...fallbackRanges.map((cidr) => ({ ...defaultIpv4Pool, cidr })));
+  return findFreeSubnet(
+    pools,
+    occupied.map(({ cidr }) => cidr),
+    family,
+    prefix,
+  );
 }

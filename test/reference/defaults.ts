@@ -5,7 +5,7 @@ import { certificateLifetimeMs } from '../../manager/ca/authority.ts';
 import { periodMsDefault } from '../../manager/dispatcher/session-timing.ts';
 import { taskHistoryDefault } from '../../manager/orchestrator/loop.ts';
 import { rebalanceDelayMsDefault } from '../../manager/rebalancer/rebalancer.ts';
-import { defaultIpv4Pool } from '../../proto/model/network/address-plan.ts';
+import { newClusterRanges } from '../../proto/model/network/address-plan.ts';
 import { monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
 import { durationWords, type Tables } from './tables.ts';
 
@@ -39,7 +39,11 @@ export function defaultTables(): Tables {
         durationWords(certificateLifetimeMs),
         '`tsctl cluster update --cert-expiry`',
       ],
-      ['Address range for overlay networks', `\`${defaultIpv4Pool.cidr}\``, '`tsctl machine init --default-addr-pool`'],
+      [
+        'First address range for overlay networks',
+        `\`${newClusterRanges[0]}\``,
+        '`tsctl machine init --default-addr-pool`',
+      ],
     ],
   };
 }

@@ -3,7 +3,7 @@ import type { IngressNodeStatus } from '../../../proto/gen/tallship/v1/IngressNo
 import { transferPort } from '../../../proto/model/data/transfer-port.ts';
 import { defaultDataPathPort } from '../../../proto/model/network/address-plan.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/network/cidr.ts';
-import type { Node } from '../../../proto/model/index.ts';
+import type { Cluster, Network, Node } from '../../../proto/model/index.ts';
 import { isShuttingDown } from '../../../proto/model/cluster/shutdown.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
@@ -20,10 +20,15 @@ import {
 import { nodeIdOf, type Facts, type HostAddress } from './facts.ts';
 import type { Host } from '../host.ts';
 import type { InboundProbe } from './inbound.ts';
+import { withOverlapRemedies, type Range } from './overlap-remedies.ts';
 import { dropsLargePackets, probe } from './probes.ts';
 
 /** The cluster that a host is checked against. */
-export interface Layout extends Pick<Subject, 'dataPathPort' | 'encryption' | 'ranges'> {
+export interface Layout extends Pick<Subject, 'dataPathPort' | 'encryption'> {
+  readonly ranges: readonly Range[];
+  /** Absent, like `networks`, for a cluster that does not exist yet. */
+  readonly cluster?: Cluster | undefined;
+  readonly networks?: readonly Network[];
   readonly nodes: readonly Node[];
   /** The state of the ingress proxy on each node. Undefined if no manager that supports domains could be asked. */
   readonly ingressNodes?: readonly IngressNodeStatus[] | undefined;
@@ -62,15 +67,20 @@ export async function loadLayout(control: Control): Promise<Layout> {
   ]);
   const ranges = networks
     .filter(({ vni }) => vni !== 0)
-    .flatMap(({ spec, subnets }) =>
-      subnets.map(({ cidr }) => ({ name: `network ${spec.name}`, cidr, allocated: true })),
+    .flatMap((network) =>
+      network.subnets.map(({ cidr }): Range => ({
+        name: `network ${network.spec.name}`,
+        cidr,
+        allocated: true,
+        network,
+      })),
     );
   if (cluster?.spec.meshSubnet)
     ranges.push({ name: 'the mesh subnet', cidr: cluster.spec.meshSubnet, allocated: true });
   const perNetwork = networks.some(({ encrypted }) => encrypted === true) ? 'some' : 'none';
   const encryption = cluster?.spec.dataPathEncryption === true ? 'all' : perNetwork;
   const dataPathPort = cluster?.spec.dataPathPort || defaultDataPathPort;
-  return { nodes, ingressNodes: ingress?.nodes, ranges, dataPathPort, encryption };
+  return { cluster, networks, nodes, ingressNodes: ingress?.nodes, ranges, dataPathPort, encryption };
 }
 
 /** Probes the network from and to a host, chooses its addresses and runs all checks. */
@@ -95,20 +105,17 @@ export async function examine(host: Host, facts: Facts, layout: Layout, intent: 
     (isManager || facts.firewall !== undefined) && nodeIdOf(facts) === undefined && advertiseAddress !== undefined
       ? await intent.probeInbound?.(advertiseAddress, inboundPorts)
       : undefined;
-  return {
-    findings: runChecks({
-      ...layout,
-      facts,
-      isManager,
-      mayServeDomains: node === undefined || layout.ingressNodes?.some(({ id }) => id === node.id) !== false,
-      probes,
-      inbound,
-      link: linkOf(facts, dataPathAddress) ?? link,
-      dropsLargePackets: drops,
-    }),
-    advertiseAddress,
-    dataPathAddress,
+  const subject = {
+    ...layout,
+    facts,
+    isManager,
+    mayServeDomains: node === undefined || layout.ingressNodes?.some(({ id }) => id === node.id) !== false,
+    probes,
+    inbound,
+    link: linkOf(facts, dataPathAddress) ?? link,
+    dropsLargePackets: drops,
   };
+  return { findings: withOverlapRemedies(runChecks(subject), subject), advertiseAddress, dataPathAddress };
 }
 
 function probesOf(

@@ -138,3 +138,8 @@
   upgrading: It fails if the new release answers clearly worse
   differences:
     - 5-deploy-answers | STATUS=500 tsctl stack deploy -c app.yaml -c site.yaml site | .exit was 0, is 1 | b18d9c5f
+
+- reason: The first overlays hid the servers in a cloud's usual private subnets. A new cluster stores other pools, so that existing ones keep theirs.
+  upgrading: A new cluster's overlay networks start at 10.213.0.0
+  differences:
+    - '1-init | tsctl cluster info -o json | .output[0].spec.addressPools was [], is [{"cidr":"10.213.0.0/16","subnetPrefix":24},{"cidr":"10.64.0.0/12","subnetPrefix":24},{"cidr":"172.16.0.0/16","subnetPrefix":24},{"cidr":"198.18.0.0/16","subnetPrefix":24}] | c87447e dd273dc 105f4fcf b18d9c5f 0bbc13b6 8c7f2b826'

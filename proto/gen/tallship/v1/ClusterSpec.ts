@@ -19,8 +19,8 @@ export interface ClusterSpecInput {
    */
   'certificateLifetimeMs'?: (number | string | Long);
   /**
-   * The pools from which overlay networks get their subnets, each with the size of those subnets. The default is 10.0.0.0/8, divided into
-   * /24s.
+   * The pools from which overlay networks get their subnets, each with the size of those subnets. A new cluster stores its defaults here. A
+   * cluster from an earlier release may have no IPv4 pool, and then uses 10.0.0.0/8, divided into /24s.
    */
   'addressPools'?: (_tallship_v1_AddressPoolInput)[];
   /**
@@ -127,8 +127,8 @@ export interface ClusterSpec {
    */
   'certificateLifetimeMs'?: (number);
   /**
-   * The pools from which overlay networks get their subnets, each with the size of those subnets. The default is 10.0.0.0/8, divided into
-   * /24s.
+   * The pools from which overlay networks get their subnets, each with the size of those subnets. A new cluster stores its defaults here. A
+   * cluster from an earlier release may have no IPv4 pool, and then uses 10.0.0.0/8, divided into /24s.
    */
   'addressPools': (_tallship_v1_AddressPool)[];
   /**
