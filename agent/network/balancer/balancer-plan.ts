@@ -1,4 +1,5 @@
 import type { NetworkService } from '../../../proto/gen/tallship/v1/NetworkService.ts';
+import type { ConntrackEntry } from '../../host/index.ts';
 import { canonical, families, type Family } from '../ip.ts';
 import { memoize } from '../../../proto/base/memoize.ts';
 import type { NameServerHandle } from '../types.ts';
@@ -53,10 +54,12 @@ export type BalancerStep =
       readonly isResized: boolean;
     };
 
+type FlowTest = (entry: ConntrackEntry) => boolean;
+
 interface BalancerChange {
   readonly steps: readonly BalancerStep[];
-  readonly retiredBackends: ReadonlySet<string>;
-  readonly retiredSources: ReadonlySet<string>;
+  /** Selects the UDP flows that the change has made stale. Undefined if there can be none. */
+  readonly isStale: FlowTest | undefined;
 }
 
 const roundRobinBackendsMax = 64;
@@ -140,10 +143,36 @@ export const changeOf: (before: readonly VirtualService[]) => (after: readonly V
   memoize((before) =>
     memoize((after) => ({
       steps: stepsBetween(asInRules(before), asInRules(after)),
-      retiredBackends: new Set(retiredBackends(before, after).map(canonical)),
-      retiredSources: new Set(retiredSources(before, after).map(canonical)),
+      isStale: staleAfter(before, after),
     })),
   );
+
+function staleAfter(before: readonly VirtualService[], after: readonly VirtualService[]): FlowTest | undefined {
+  const find = (list: typeof retiredBackends): Set<string> => new Set(list(before, after).map(canonical));
+  const [backends, sources, resumed] = [find(retiredBackends), find(retiredSources), find(resumedAddresses)];
+  if (backends.size + sources.size + resumed.size === 0) return undefined;
+  return ({ replySource, replyDestination, sourcePort, replyDestinationPort }) =>
+    backends.has(replySource) ||
+    sources.has(replyDestination) ||
+    resumed.has(replySource) ||
+    // SNAT gives a task's flow another port if a flow to its idle virtual IP has the same two ports.
+    (resumed.has(replyDestination) && sourcePort !== replyDestinationPort);
+}
+
+/** Selects the UDP flows to a virtual IP that lead to none of its backends. Use it if the earlier services are unknown. */
+export const staleAmong: (services: readonly VirtualService[]) => FlowTest = memoize((services) => {
+  const backendsAt = new Map(
+    services.map(({ address, backends }) => [canonical(address), new Set(backends.map(canonical))]),
+  );
+  return ({ destination, replySource }) => backendsAt.get(destination)?.has(replySource) === false;
+});
+
+/** The virtual IPs that have got their first backend. UDP flows that began without one have no DNAT, and would never get it. */
+function resumedAddresses(before: readonly VirtualService[], after: readonly VirtualService[]): string[] {
+  const served = (services: readonly VirtualService[]): Set<string> =>
+    new Set(services.filter(({ backends }) => backends.length > 0).map(({ address }) => address));
+  return [...served(unshared(after, before)).difference(served(unshared(before, after)))];
+}
 
 function stepsBetween(before: readonly VirtualService[], after: readonly VirtualService[]): BalancerStep[] {
   const [previous, next] = [unshared(before, after), unshared(after, before)];

@@ -196,6 +196,8 @@ function balancingRules(family: Family): KernelRequest[] {
     // Reject packets that are still addressed to a virtual IP after DNAT, which means that it has no backend. An immediate error is better
     // than a timeout.
     newRule(idle, [loadDestination(family), isNotIn(addresses.name), acceptPacket]),
+    // A rejected datagram would fail its `sendto` with EPERM. Let it wait for ARP instead, like one for a stopped container under Docker.
+    newRule(idle, [loadProtocol, matches(Buffer.from([protocolNumbers.udp])), acceptPacket]),
     newRule(idle, [loadProtocol, matches(Buffer.from([protocolNumbers.tcp])), refuse(family, 'reset')]),
     newRule(idle, [refuse(family, 'unreachable')]),
   ];

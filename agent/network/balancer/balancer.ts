@@ -1,6 +1,6 @@
 import type { Clock, Input } from '../../../proto/base/index.ts';
 import { Netlink, deleteConntrackEntries } from '../../host/index.ts';
-import { changeOf, planBalancer, type VirtualService } from './balancer-plan.ts';
+import { changeOf, planBalancer, staleAmong, type VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
 import { OwnTable } from '../own-table.ts';
 import { repairCounts } from '../namespaces/repair-counts.ts';
@@ -47,19 +47,16 @@ export class Balancer {
     if (steps.length === 0) return;
     // Mark the table's content as unknown until the transaction succeeds, so that the next call rewrites the table after a failure.
     this.#applied = undefined;
-    const requests = balancerRequests(steps, offset, this.#isNew);
+    const isNew = this.#isNew;
     this.#isNew = false;
     using netlink = Netlink.open(namespace, 'netfilter');
-    await netlink.transact(requests);
+    await netlink.transact(balancerRequests(steps, offset, isNew));
     this.#table.wrote();
+    // A UDP flow keeps its first destination for as long as it sends, so delete the conntrack entries of those that lead nowhere.
+    if (!isNew) {
+      const isStale = before === undefined ? staleAmong(services) : changeOf(before)(services).isStale;
+      if (isStale !== undefined) await deleteConntrackEntries(netlink, isStale);
+    }
     this.#applied = services;
-    if (before === undefined) return;
-    // Delete the conntrack entries of removed tasks, because established UDP flows would otherwise keep going to them.
-    const { retiredBackends: retired, retiredSources: senders } = changeOf(before)(services);
-    if (retired.size + senders.size === 0) return;
-    await deleteConntrackEntries(
-      netlink,
-      (entry) => retired.has(entry.replySource) || senders.has(entry.replyDestination),
-    );
   }
 }

@@ -54,8 +54,8 @@ test('a backend behind a dead link leaves the rules, but is not retired, in a sm
     assert.ok(index.setUnreachable(['node2']));
     const after = index.balances();
     assert.equal(asInRules(after)[0]?.backends.length, count / 2);
-    const { steps, retiredBackends, retiredSources } = changeOf(before)(after);
-    assert.deepEqual([steps.length > 0, retiredBackends.size, retiredSources.size], [true, 0, 0]);
+    const { steps, isStale } = changeOf(before)(after);
+    assert.deepEqual([steps.length > 0, isStale], [true, undefined]);
   }
 });
 
