@@ -11,7 +11,7 @@ import type { VirtualService } from './balancer/balancer-plan.ts';
 import { hostAliasOf } from './gateway/gateway-plan.ts';
 import { gatewayEndpointOf, isEncrypted, ownsHostLink, peersById } from './namespaces/host-plan.ts';
 import type { Cluster, HostModel } from './namespaces/host-plan.ts';
-import { applyIncrement, selectPeers, type PeerChange } from './namespaces/increments.ts';
+import { applyIncrement, planNeighbours, selectPeers, type PeerChange } from './namespaces/increments.ts';
 import { memoize } from '../../proto/base/memoize.ts';
 import { expandPorts, mergePorts } from '../../proto/model/network/port-range.ts';
 import { NetworkIndex } from './network-index.ts';
@@ -287,6 +287,14 @@ class Model {
     this.changes.state.notify({ networkId, steps, movedAddresses: index.movedAddresses });
     if (state.incremental) await this.#stateStore.append(networkId, state, () => index.toState());
     else await this.#stateStore.write(networkId, state);
+  }
+
+  /** Reports addresses whose traffic now belongs to another container, or has to return to the right one. */
+  moveAddresses(network: NetworkRecord, addresses: readonly string[]): void {
+    const index = this.states.get(network.id);
+    if (index === undefined || addresses.length === 0) return;
+    const steps = planNeighbours(network, index, this.cluster(), addresses);
+    this.changes.state.notify({ networkId: network.id, steps, movedAddresses: new Set(addresses) });
   }
 
   setUnderlay(facts: Partial<Pick<Model, 'uplinks' | 'underlayMtu' | 'localVtep' | 'cannotFlood'>>): void {

@@ -7,6 +7,12 @@ import { families, type Family } from './ip.ts';
 import { MultiIndex } from './multi-index.ts';
 import { preferReachable } from './paths/dead-links.ts';
 
+/** An address that a container has added to its interface. */
+export interface AddedAddress {
+  readonly address: string;
+  readonly endpointId: string;
+}
+
 const addressesOf = ({ ipv4, ipv6 }: Readonly<Record<Family, string>>): string[] => [ipv4, ipv6];
 const lowerCase = (names: readonly string[]): string[] => names.map((name) => name.toLowerCase());
 const rankOf = ({ ready, starting, nodeId, id }: NetworkEndpoint): string =>
@@ -45,6 +51,9 @@ export class NetworkIndex {
    * endpoints.
    */
   readonly #readyAddresses = { ipv4: readyAddressIndex('ipv4'), ipv6: readyAddressIndex('ipv6') };
+  /** The addresses that containers have added to their interfaces, each with the ID of the endpoint that gets its traffic. */
+  readonly #added = new Map<string, AddedAddress>();
+  readonly addedByEndpoint = new MultiIndex<AddedAddress>(({ endpointId }) => [endpointId]);
   readonly #idsWithPolicy = new Set<string>();
   readonly #balances = new Map<string, VirtualService>();
   #balanceList: readonly VirtualService[] = [];
@@ -98,6 +107,21 @@ export class NetworkIndex {
     return this.#byAddress.get(address).toSorted((one, other) => (rankOf(one) > rankOf(other) ? -1 : 1))[0];
   }
 
+  /** Finds the endpoint that gets an address's traffic. One to which it is allocated comes before one that has added it. */
+  holderOf(address: string): NetworkEndpoint | undefined {
+    return this.endpointAt(address) ?? this.endpoints.get(this.#added.get(address)?.endpointId ?? '');
+  }
+
+  /** Sets or clears the endpoint that gets the traffic for an added address. Returns whether that is a change. */
+  setAdded(address: string, endpointId: string | undefined): boolean {
+    const before = this.#added.get(address);
+    if (before?.endpointId === endpointId) return false;
+    const after = endpointId === undefined ? undefined : { address, endpointId };
+    store(this.#added, address, after);
+    this.addedByEndpoint.replace(before, after);
+    return true;
+  }
+
   /** The endpoints that get a service's traffic: the ready ones, or while there are none, those whose health check is starting. */
   backendsOf(serviceId: string): readonly NetworkEndpoint[] {
     return (this.#ready.has(serviceId) ? this.#ready : this.#starting).get(serviceId);
@@ -129,6 +153,10 @@ export class NetworkIndex {
 
   hasPolicies(): boolean {
     return this.#idsWithPolicy.size > 0;
+  }
+
+  enforcesPolicies(): boolean {
+    return this.#idsWithPolicy.values().some((id) => this.endpoints.get(id)?.policy?.audit === false);
   }
 
   /** Whether the service is a Compose service with a single container. Such a service still has two tasks during an update. */

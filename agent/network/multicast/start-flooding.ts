@@ -10,14 +10,11 @@ import {
 import type { FramePattern, KernelError, Netlink } from '../../host/index.ts';
 import { overlayBridgeMac } from '../namespaces/overlay-plan.ts';
 import type { LinkState } from '../namespaces/plan.ts';
+import { arp, byteAt, ipv4, ipv6, protocols } from './frame-patterns.ts';
 
 /** What one host may send to the other hosts of one network, before it is copied. The overhead limits small frames to 5,000 a second. */
 export const floodLimit = { bytesPerSecond: 1_250_000, bucketBytesMin: 256 * 1024, overheadBytes: 208 };
 
-const byteAt = (offset: number, value: number): FramePattern[number] => [offset, Uint8Array.of(value)];
-const etherType = (type: number): FramePattern[number] => [12, Uint8Array.of(type >> 8, type)];
-const [arp, ipv4, ipv6] = [etherType(0x0806), etherType(0x0800), etherType(0x86dd)];
-const protocols = { hopByHop: 0, igmp: 2, icmpv6: 58 };
 const icmpv6Types = { neighbourDiscovery: [133, 134, 135, 136, 137], multicastListener: [130, 131, 132, 143] };
 
 /** The frames that stay on their host: the gateway's, ARP, IGMP, neighbour discovery, and MLD, which follows an 8-byte extension header. */

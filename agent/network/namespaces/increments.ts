@@ -2,7 +2,7 @@ import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.t
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import { ingressState, peersById, type Cluster } from './host-plan.ts';
 import type { NetworkIndex } from '../network-index.ts';
-import { remoteEntries } from './overlay-plan.ts';
+import { remoteEntries, tunnelDevice } from './overlay-plan.ts';
 import { planNamespace, type NamespaceState, type Step } from './plan.ts';
 import type { NetworkRecord } from '../records.ts';
 
@@ -56,4 +56,21 @@ export function applyIncrement(
   const before = entries();
   index.apply(change);
   return planNamespace(entries(), before);
+}
+
+/** Plans the neighbour entries for some addresses, whatever the overlay's namespace has for them now. */
+export function planNeighbours(
+  network: NetworkRecord,
+  index: NetworkIndex,
+  cluster: Cluster,
+  addresses: readonly string[],
+): Step[] {
+  return addresses.map((address): Step => {
+    const endpoints = [index.holderOf(address) ?? []].flat();
+    const { neighbours } = remoteEntries(network, index, cluster, { endpoints, nodes: [] });
+    const neighbour = neighbours.find((one) => one.address === address);
+    return neighbour === undefined
+      ? { do: 'remove neighbour', neighbour: { device: tunnelDevice, address, mac: '' } }
+      : { do: 'set neighbour', neighbour };
+  });
 }

@@ -75,8 +75,8 @@ export function remoteEntries(
       ...floodEntries(network, state, cluster, nodes),
     ],
     neighbours: remote.flatMap(({ endpoint: { id, mac, ipv4, ipv6 } }) =>
-      [ipv4, ipv6]
-        .filter((address) => state.endpointAt(address)?.id === id)
+      [ipv4, ipv6, ...state.addedByEndpoint.get(id).map(({ address }) => address)]
+        .filter((address) => state.holderOf(address)?.id === id)
         .map((address) => ({ device, address, mac })),
     ),
   };

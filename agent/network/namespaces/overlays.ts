@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import { deleteNamespace } from '../../host/index.ts';
+import { AddedAddresses } from '../added/added-addresses.ts';
 import { Gateway } from '../gateway/gateway.ts';
 import { ownsTable } from './host-plan.ts';
 import { planOverlayPeers } from './increments.ts';
@@ -13,12 +14,13 @@ import { skipBridgeFirewall } from '../underlay/sysctl.ts';
 
 export const overlayNamespaceOf = (networkId: string): string => `overlay-${networkId}`;
 
-/** Keeps a namespace, with its reconciler and its gateway, for each overlay network in the model. */
+/** Keeps a namespace, with its reconciler, its gateway and its added addresses, for each overlay network in the model. */
 export class Overlays {
   readonly #context: NamespaceContext;
   readonly #host: NamespaceReconciler;
   readonly #namespaces = new Map<string, NamespaceReconciler>();
   readonly #gateways = new Map<string, Gateway>();
+  readonly #added = new Map<string, AddedAddresses>();
   readonly #reconciler: Reconciler;
 
   constructor(context: NamespaceContext, host: NamespaceReconciler) {
@@ -49,7 +51,7 @@ export class Overlays {
   /** Stops all reconcilers, but leaves the overlay namespaces in place. */
   stop(): void {
     void this.#reconciler.stop();
-    for (const each of [...this.#gateways.values(), ...this.#namespaces.values()]) each.stop();
+    for (const each of [...this.#added.values(), ...this.#gateways.values(), ...this.#namespaces.values()]) each.stop();
   }
 
   #reconcile(): void {
@@ -58,6 +60,8 @@ export class Overlays {
       if (networks.has(id)) continue;
       this.#gateways.get(id)?.stop();
       this.#gateways.delete(id);
+      this.#added.get(id)?.stop();
+      this.#added.delete(id);
       namespace.stop();
       deleteNamespace(namespace.path);
       this.#namespaces.delete(id);
@@ -68,6 +72,8 @@ export class Overlays {
       this.#namespaces.set(networkId, overlay);
       if (isRouted(network) && !this.#gateways.has(networkId))
         this.#gateways.set(networkId, new Gateway(this.#context, { networkId, overlay, host: this.#host }));
+      if (!this.#added.has(networkId))
+        this.#added.set(networkId, new AddedAddresses(this.#context, network, overlay.path));
     }
   }
 
