@@ -5,6 +5,7 @@
 import { command } from '../../../proto/base/text/command-line.ts';
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../../proto/model/backups/backups.ts';
 import { fieldOfStoredKind, isEqual } from '../../../proto/model/index.ts';
+import { hasPool, newClusterPools } from '../../../proto/model/network/address-plan.ts';
 import { newRecoveryKey } from '../../../proto/rpc/backups/backup-keys.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
@@ -48,7 +49,9 @@ export function clusterChanges(
   // Leave out the settings that depend on the hosts' networks, or on keys that only the old cluster had.
   const { addressPools: _a, dataPathPort: _p, meshSubnet: _m, ...portable } = saved.spec;
   const { autolock, forceRotate: _r, dataPathKeyGeneration: _g, ...settings } = portable;
-  const spec = { ...own.spec, ...settings };
+  // Keep the default range of an earlier release, which the data may name, as in pg_hba.conf, unless this cluster's user has chosen one.
+  const keepsDefault = !hasPool(saved.spec.addressPools, 4) && isEqual(own.spec.addressPools, newClusterPools());
+  const spec = { ...own.spec, ...settings, ...(keepsDefault && { addressPools: [] }) };
   const update = (tx: Transaction): void =>
     void writer.change(tx, [
       changeOf('UPDATE', { cluster: { id: own.id, version: tx.view.cluster()?.version ?? 0, spec } }),
