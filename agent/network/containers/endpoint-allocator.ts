@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Cidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { uplinkMac } from '../gateway/addresses.ts';
+import { uplinkMacOf } from '../gateway/addresses.ts';
 import { ipv6MtuMin } from '../gateway/gateway-plan.ts';
 import { overlayMtu } from '../namespaces/host-plan.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from '../ip.ts';
@@ -88,7 +88,8 @@ export class EndpointAllocator {
     others: readonly EndpointRecord[],
   ): EndpointRecord {
     const { endpoint: chosen, attachment } = this.choose(request, { network: bridge, aliases: [] }, '', others);
-    const outer = { endpoint: { ...chosen, mac: uplinkMac }, port: '', attachment };
+    const mac = uplinkMacOf(this.#model.network(record.endpoint.networkId));
+    const outer = { endpoint: { ...chosen, mac }, port: '', attachment };
     return this.withoutUnusableIpv6({ ...record, outer });
   }
 

@@ -8,12 +8,16 @@ import type { Endpoint } from '../types.ts';
 
 /** The uplink is the veth between a gateway and the host. This is the name of the gateway's end. */
 export const uplinkDevice = 'up0';
-/** The MAC address of both ends of every uplink. They use no ARP, and so send each frame to their own address. */
-export const uplinkMac = '02:74:73:00:00:03';
 /** The start of the names of gateway bridges and of the host's ends of uplinks, by which firewall rules match both. */
 export const gatewayPrefix = 'ts_gw';
 
 export const uplinkPortOf = ({ vni }: NetworkRecord): string => `${gatewayPrefix}-${vni}`;
+/**
+ * The MAC address of both ends of an uplink, which use no ARP and so send each frame to their own address. It differs between networks,
+ * because cloud-init fails on a host with two interfaces that have the same address.
+ */
+export const uplinkMacOf = ({ vni }: NetworkRecord): string =>
+  `02:74:75${vni.toString(16).padStart(6, '0').replaceAll(/../g, ':$&')}`;
 export const isUplinkPort = (name: string): boolean => name.startsWith(`${gatewayPrefix}-`);
 
 /**

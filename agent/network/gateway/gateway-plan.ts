@@ -12,7 +12,7 @@ import {
   type EndpointRecord,
   type NetworkRecord,
 } from '../records.ts';
-import { translationsOf, uplinkDevice, uplinkMac, uplinkPortOf, type Translation } from './addresses.ts';
+import { translationsOf, uplinkDevice, uplinkMacOf, uplinkPortOf, type Translation } from './addresses.ts';
 
 /** PURE. The two ends of a gateway's uplink, with their addresses and routes. */
 
@@ -29,7 +29,13 @@ export function uplinkState(
 ): UplinkState {
   if (translations.length === 0) return { overlay: emptyNamespace, host: emptyNamespace };
   // With the overlay's MTU, it is the host that fragments or refuses a larger packet.
-  const link = { kind: 'port', mtu: overlayMtu(network, cluster), up: true, master: '', mac: uplinkMac } as const;
+  const link = {
+    kind: 'port',
+    mtu: overlayMtu(network, cluster),
+    up: true,
+    master: '',
+    mac: uplinkMacOf(network),
+  } as const;
   const usable = translations.filter(({ family }) => family === 'ipv4' || link.mtu >= ipv6MtuMin);
   const [hosts, containers] = [usable.filter(({ isHost }) => isHost), usable.filter(({ isHost }) => !isHost)];
   const single = ({ family, outer }: Translation): string => `${outer}/${family === 'ipv4' ? 32 : 128}`;

@@ -76,6 +76,12 @@ test('a container has one interface, which has its default route and its publish
   assert.deepEqual((await host().call('observe')).differences, []);
 });
 
+test("no two of the host's interfaces share a MAC address, which cloud-init would refuse", async () => {
+  const links = (await sh(host().namespace, 'ip -br link')).split('\n').map((line) => line.split(/\s+/));
+  assert.equal(links.filter(([name]) => name?.startsWith('ts_gw-')).length, 2);
+  assert.equal(new Set(links.map(([, , mac]) => mac)).size, links.length);
+});
+
 test('the gateway address stands for the host, which has no route to the subnet', async () => {
   assert.equal(await ask(host().namespace, '127.0.0.1', 8011), 'dual 10.1.0.1');
   for (const from of [dual, plain]) assert.equal(await ask(from, '10.77.1.2', 8011), 'dual 10.1.0.1');

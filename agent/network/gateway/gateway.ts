@@ -10,7 +10,7 @@ import { OwnTable } from '../own-table.ts';
 import { endpointsOf, type NetworkRecord } from '../records.ts';
 import { startReconciler } from '../start-reconciler.ts';
 import { tuneGatewayBridge, tuneRouter } from '../underlay/sysctl.ts';
-import { translationsOf, uplinkDevice, uplinkMac, uplinkPortOf, type Translation } from './addresses.ts';
+import { translationsOf, uplinkDevice, uplinkMacOf, uplinkPortOf, type Translation } from './addresses.ts';
 import { uplinkState } from './gateway-plan.ts';
 import { gatewayTable, mapRequests, tableRequests } from './gateway-table.ts';
 
@@ -105,7 +105,7 @@ export class Gateway {
   /** Creates the uplink unless it exists, and returns whether it did. */
   #createUplink(network: NetworkRecord): Promise<boolean> {
     const { overlay, host } = this.#options;
-    const link = { mac: uplinkMac, mtu: overlayMtu(network, this.#context.model.cluster()) };
+    const link = { mac: uplinkMacOf(network), mtu: overlayMtu(network, this.#context.model.cluster()) };
     const name = uplinkPortOf(network);
     // Hold off both reconcilers, because either may still be removing the uplink of the previous containers.
     return overlay.exclusive((inside) =>
