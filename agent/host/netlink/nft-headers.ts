@@ -1,7 +1,7 @@
 import { expression, matches, numbered, register, secondRegister, type NftExpression } from './nftables.ts';
 import { text } from './wire.ts';
 
-/** nftables expressions that read and rewrite the addresses in a packet's headers. */
+/** nftables expressions that read and rewrite a packet's headers. */
 
 type Family = 'ipv4' | 'ipv6';
 type End = 'source' | 'destination';
@@ -19,19 +19,25 @@ export interface PacketField {
 
 const bases = { network: 1, transport: 2 };
 const ipHeaders = {
-  ipv4: { source: 12, destination: 16, bytes: 4 },
-  ipv6: { source: 8, destination: 24, bytes: 16 },
+  ipv4: { source: 12, destination: 16, bytes: 4, hopLimit: 8 },
+  ipv6: { source: 8, destination: 24, bytes: 16, hopLimit: 7 },
 } as const;
 const ipv4ChecksumOffset = 10;
 const icmpHeader = { checksumOffset: 2, bytes: 8 };
 
 export const icmpType: PacketField = { base: bases.transport, offset: 0, bytes: 1 };
 
+function ipField(family: Family, offset: number, bytes: number): PacketField {
+  return { base: bases.network, offset, bytes, ...(family === 'ipv4' && { checksumOffset: ipv4ChecksumOffset }) };
+}
+
 export function addressField(family: Family, end: End): PacketField {
   const { [end]: offset, bytes } = ipHeaders[family];
-  const checksum = family === 'ipv4' ? { checksumOffset: ipv4ChecksumOffset } : {};
-  return { base: bases.network, offset, bytes, isInPseudoHeader: true, ...checksum };
+  return { ...ipField(family, offset, bytes), isInPseudoHeader: true };
 }
+
+/** The hop limit, which IPv4 calls the time to live. */
+export const hopLimitField = (family: Family): PacketField => ipField(family, ipHeaders[family].hopLimit, 1);
 
 /** An address in the IP header that an ICMP error quotes. Writing it updates the checksum in the ICMP header. */
 export function quotedAddressField(family: Family, end: End): PacketField {
@@ -75,6 +81,10 @@ export const isBetween = (first: Uint8Array, last: Uint8Array): NftExpression =>
     { type: 3, value: [{ type: 1, value: first }] },
     { type: 4, value: [{ type: 1, value: last }] },
   ]);
+
+const markKey = 3;
+export const loadMark: NftExpression = expression('meta', numbered([1, register], [2, markKey]));
+export const storeMark: NftExpression = expression('meta', numbered([3, register], [2, markKey]));
 
 /** Matches the name of the interface that received the packet, or that will send it. */
 export function passesInterface(way: 'input' | 'output', name: string): NftExpression[] {

@@ -43,6 +43,19 @@ const translate = (field: PacketField, side: Side): NftExpression[] => [
   nft.storeField(field),
 ];
 
+/**
+ * The rules that keep the gateway from being a hop. The packet's mark holds the hop limit while the kernel routes it, and a limit of 1 is
+ * raised meanwhile, so that it does not expire. The gateway's own packets have no mark. No packet can loop, because the host is a hop.
+ */
+function hopLimitRules(family: Family): Record<'save' | 'restore', NftExpression[]> {
+  const field = nft.hopLimitField(family);
+  const raise = [nft.matches(Buffer.of(1)), nft.loadValue(Buffer.of(2)), nft.storeField(field)];
+  return {
+    save: [nft.loadField(field), nft.storeMark, ...raise],
+    restore: [nft.loadMark, nft.differsFrom(Buffer.alloc(4)), nft.storeField(field)],
+  };
+}
+
 function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExpression[][]> {
   const [source, destination] = [nft.addressField(family, 'source'), nft.addressField(family, 'destination')];
   const gateways = innerSubnets(network).flatMap(({ gateway }) => (familyOf(gateway) === family ? gateway : []));
@@ -51,8 +64,10 @@ function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExp
   const swap = family === 'ipv4' ? [[...nft.swapChecksums]] : [];
   // Neighbour discovery is the gateway's own. What it sends has its bridge as the input interface, like a container's packet.
   const discovery = family === 'ipv6' ? [[...isIcmp(family), ...hasType(neighbourDiscovery), nft.acceptPacket]] : [];
+  const hopLimit = hopLimitRules(family);
   return {
     prerouting: [
+      hopLimit.save,
       [...from('outer'), ...translate(destination, 'inner'), nft.acceptPacket],
       [...from('outer'), nft.dropPacket],
       ...gateways.map((one) => [nft.loadField(destination), nft.matches(nft.addressBytes(one)), nft.jumpTo('host')]),
@@ -60,6 +75,8 @@ function chainsOf(family: Family, network: NetworkRecord): Record<string, NftExp
     host: [...discovery, translate(destination, 'outer')],
     postrouting: [
       [...isIcmp(family), nft.jumpTo('icmp')],
+      // Neighbour discovery does not get here. Routing has lowered its hop limit, by which a receiver knows that it is from another link.
+      hopLimit.restore,
       [...towards('outer'), ...translate(source, 'outer'), nft.acceptPacket],
       [...towards('outer'), nft.dropPacket],
       // Never route from one container to another, because network policies judge only the frames that go there directly.

@@ -204,6 +204,37 @@ for (const [address, target, any] of [
     });
   });
 
+for (const [header, field, address, outside, gateway, any] of [
+  ['ip', 'ttl', '10.77.1.2', '10.77.1.1', '10.1.0.1', '0.0.0.0'],
+  ['ip6', 'hoplimit', 'fd77:1::2', 'fd77:1::1', 'fd01::1', '::'],
+] as const)
+  test(`only the host is a hop between a container and ${outside}`, async () => {
+    /** Sends a datagram with a hop limit, and waits until it arrives with the expected one. */
+    const arrives = async (from: string, to: readonly [string, string, number], sent: number, expected: number) => {
+      const [namespace, target, port] = to;
+      const rule = `udp dport { 80, 82 } ${header} ${field} ${expected} counter`;
+      await sh(namespace, `nft 'table inet hops { chain in { type filter hook input priority 0; ${rule}; }; }'`);
+      const setLimit = `udp dport ${port} ${header} ${field} set ${sent}`;
+      await sh(from, `nft 'table inet hops { chain out { type filter hook output priority 0; ${setLimit}; }; }'`);
+      const socket = await lab.datagrams(from, 0, any);
+      await eventually(async () => {
+        socket.send('?', port, target);
+        assert.match(await sh(namespace, 'nft list table inet hops'), /packets [1-9]/, `${sent} to ${target}`);
+      }, 5000);
+      for (const each of [from, namespace]) await sh(each, 'nft delete table inet hops');
+    };
+    for (const limit of [2, 64, 255]) {
+      await arrives(dual, [lab.router, outside, 82], limit, limit - 1);
+      await arrives(lab.router, [dual, address, 8011], limit, limit - 1);
+    }
+    for (const limit of [1, 255]) await arrives(dual, [host().namespace, gateway, 82], limit, limit);
+    // The datagrams above have used up the rate limit of ICMP errors.
+    for (const each of [host().namespace, lab.router])
+      await sh(each, 'sysctl -w net.ipv4.icmp_ratelimit=0 net.ipv6.icmp.ratelimit=0');
+    const route = await sh(dual, `busybox traceroute -n -q1 -m3 ${outside}`);
+    assert.deepEqual(route.match(/(?<=^ *\d+ +)\S+/gm), [gateway, outside]);
+  });
+
 test("a network's subnet may be that of the host's own interface", async () => {
   const network = { ...testNetwork(7), subnets: [{ cidr: '10.77.1.0/24', gateway: '10.77.1.1', range: '' }] };
   // The container has the host's address, and the gateway has that of the host's router.
