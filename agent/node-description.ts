@@ -11,7 +11,7 @@ import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
 import { legacyCapabilities } from './legacy/capabilities.ts';
 import { hasNatsServer } from './membership/index.ts';
-import { findMissingPolicySupport } from './network/index.ts';
+import { findMissingPolicySupport, type HostNetwork } from './network/index.ts';
 import { cdiDeviceNames } from './runtime/index.ts';
 import type { StateFormat } from './state-format.ts';
 
@@ -28,7 +28,7 @@ interface NodeSettings {
 /** Describes this host for the scheduler. */
 export function describeNode(
   { labels, capabilities, genericResources, format }: NodeSettings,
-  { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
+  { addresses, networks, dataPathMtu }: HostNetwork['uplinks'],
 ): NodeDescriptionInput {
   const facts = hostFacts();
   const current = [
@@ -51,6 +51,7 @@ export function describeNode(
     capabilities: [...capabilities, ...current, ingressCapability, ...format.capabilities(), ...legacyCapabilities],
     addresses: [...addresses],
     networks: [...networks],
+    ...(dataPathMtu !== undefined && { dataPathMtu }),
   };
 }
 

@@ -44,6 +44,7 @@ import { Liveness } from './liveness/liveness.ts';
 import { NetworkStateCache } from './network/network-state-cache.ts';
 import { IngressState } from './routes/ingress-state.ts';
 import { refuseUnencryptedAgent } from './network/node-encryption.ts';
+import { withKnownMtu } from './network/node-mtu.ts';
 import { ProxyFeed } from './routes/proxy-feed.ts';
 import { ProxyNodes } from './routes/proxy-nodes.ts';
 import { isHostAlive } from './liveness/reachable.ts';
@@ -416,7 +417,7 @@ export class Dispatcher implements Running {
       const { exitAnnouncedAtMs } = node.status;
       const exit = hello.isExiting === true && exitAnnouncedAtMs !== undefined && { exitAnnouncedAtMs };
       const next: Partial<Node> = {
-        description: putInventory(tx, node, description),
+        description: putInventory(tx, node, withKnownMtu(description, node)),
         ...(host && { host }),
         ...(isUnannouncedReboot(node, claim) && { unannouncedRebootAtMs: tx.nowMs }),
         status: { state: 'READY', message: '', address, ...(shutdown && { shutdown }), ...exit },
@@ -494,7 +495,7 @@ export class Dispatcher implements Running {
     const written = this.#updateFor(nodeId, (tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined || this.#sessions.get(nodeId) !== session) return;
-      const stored = description && putInventory(tx, node, description);
+      const stored = description && putInventory(tx, node, withKnownMtu(description, node));
       if (stored !== undefined && !isEqual(node.description, stored)) tx.patch('NODE', nodeId, { description: stored });
       if (node.host !== undefined && generation > node.host.generation)
         tx.patch('NODE', nodeId, { host: { ...node.host, generation } });

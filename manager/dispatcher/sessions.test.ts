@@ -6,9 +6,11 @@ import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
+import { formatVersion } from '../../proto/model/cluster/format-version.ts';
 import { decode, encode, type CallContext } from '../../proto/rpc/index.ts';
 import { Store } from '../store/index.ts';
 import { dispatcherService, LeaderHistory, startDispatcher, type Dispatcher } from './index.ts';
+import { IngressState } from './routes/ingress-state.ts';
 
 const peer = { nodeId: 'a', role: 'worker', clusterId: 'c' } as const;
 
@@ -94,6 +96,19 @@ describe('a session with an agent', () => {
     );
     return { line, ended };
   }
+
+  it("passes on the node's MTU, also while a rebooted agent does not know it yet", async () => {
+    await store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    const { network } = store.view().get('NODE', 'a') ?? assert.fail();
+    await store.update((tx) => void tx.patch('NODE', 'a', { network: { ...network, number: 1 } }));
+    for (const [vtepAddress, description] of Object.entries({ '192.0.2.1': { dataPathMtu: 1450 }, '192.0.2.2': {} })) {
+      begin(undefined, { vtepAddress, description });
+      await setImmediate();
+      const state = new IngressState();
+      state.updateNodes(['a'], store.view());
+      assert.partialDeepStrictEqual(state.nodes.get('nodes', 'a'), { dataPathMtu: 1450, network: { vtepAddress } });
+    }
+  });
 
   it('has the position with the welcome and the tasks, and not with a heartbeat response', async () => {
     const sent: ManagerMessageInput[] = [];

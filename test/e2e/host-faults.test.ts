@@ -56,11 +56,7 @@ it('lists blocked ports, a small MTU and a duplicate address', async (t) => {
   await tryTsctl(cluster, ['network', 'topology']);
   await expectListed(
     t,
-    [
-      /^risk host-unfit: node h1 .*mtu: 1300 on eth0 is too small/,
-      /^warning network-fault: .* h1 is faulty: mtu: 1300 on eth0 is too small/,
-      /^warning network-fault: .* h2 .*duplicate address/,
-    ],
+    [/^risk host-unfit: node h1 .*mtu: 1300 on eth0 is too small/, /^warning network-fault: .* h2 .*duplicate address/],
     { allowed: /^\w+ (port-blocked|proxy-blocked|host-unfit): / },
   );
   await followRemedy(onCall, 'host-unfit', 'doctor', {

@@ -38,7 +38,7 @@ export interface Cluster {
    */
   readonly usesMesh?: boolean;
   readonly states: ReadonlyMap<string, NetworkIndex>;
-  /** The MTU of the interface that carries VXLAN. */
+  /** The MTU for which all nodes size their tunnels; see `sharedMtu` in underlay.ts. */
   readonly underlayMtu: number;
   /** The source address of VXLAN packets. Behind 1:1 NAT, it differs from the node's advertised address. */
   readonly localVtep: string;
@@ -87,10 +87,9 @@ export const ownsHostLink = (name: string): boolean =>
   isUplinkPort(name) ||
   /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
-/** The MTU inside a VXLAN tunnel: the underlay's MTU minus the IP, UDP, VXLAN and Ethernet headers. */
-function tunnelMtu(underlayMtu: number, vtep: string): number {
-  return underlayMtu - (vtep.includes(':') ? 70 : 50);
-}
+/** The size of the IP, UDP, VXLAN and Ethernet headers that a tunnel adds. */
+export const tunnelHeaderBytes = (vtep: string): number => (vtep.includes(':') ? 70 : 50);
+const tunnelMtu = (underlayMtu: number, vtep: string): number => underlayMtu - tunnelHeaderBytes(vtep);
 
 export const peersById = memoize((peers: Cluster['peers']) => new Map(peers.map((peer) => [peer.nodeId, peer])));
 

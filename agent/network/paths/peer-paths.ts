@@ -31,7 +31,8 @@ export class PeerPaths implements Disposable {
   /** All paths, ordered by node number and starting after this node. */
   list(): PeerPath[] {
     const cluster = this.#model.cluster();
-    const { self, peers, underlayMtu } = cluster;
+    const { self, peers } = cluster;
+    const interfaceMtu = this.#model.uplinks.dataPathMtu ?? cluster.underlayMtu;
     const source = self && {
       vtep: cluster.localVtep || self.network.vtepAddress,
       port: vxlanPortOf(self),
@@ -51,7 +52,7 @@ export class PeerPaths implements Disposable {
       .flatMap((peer) => {
         const address = inside.get(peer.nodeId);
         return [
-          ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, underlayMtu)]),
+          ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, interfaceMtu)]),
           ...(tunnel === undefined || address === undefined ? [] : [this.#encryptedPath(peer, tunnel, address)]),
         ];
       });

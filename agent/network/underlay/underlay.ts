@@ -1,9 +1,12 @@
 import type { Reconciler } from '../../../proto/base/index.ts';
 import { sourceAddressFor } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
+import { ipv6MtuMin } from '../gateway/gateway-plan.ts';
 import { canonical } from '../ip.ts';
+import type { NetworkModel } from '../model.ts';
+import { tunnelHeaderBytes } from '../namespaces/host-plan.ts';
 import { readAddresses, readLinks } from '../namespaces/kernel.ts';
-import { reconcileDelayMs, startReconciler } from '../start-reconciler.ts';
+import { reconcileDelayMs, startReconciler, whenChanged } from '../start-reconciler.ts';
 import { withoutPrefixLength } from '../records.ts';
 import { readUplinks, uplinkChanges } from './uplinks.ts';
 
@@ -13,10 +16,28 @@ const jumboMtu = 9216;
 export function watchUnderlay(context: BaseContext): Reconciler {
   const { model, clock } = context;
   return startReconciler(context, "failed to read the host's network configuration", {
-    inputs: [uplinkChanges(clock, (name) => model.ownsLink(name)), model.changes.cluster],
+    inputs: [
+      uplinkChanges(clock, (name) => model.ownsLink(name)),
+      model.changes.cluster,
+      whenChanged([model.changes.peers, model.changes.cluster], () => peerMtus(model)),
+    ],
     reconcile: () => readUnderlay(context),
     periodMs: reconcileDelayMs.audit,
   });
+}
+
+/** The distinct MTUs that the other nodes have reported. */
+function peerMtus(model: NetworkModel): number[] {
+  const mtus = new Set(model.cluster().peers.flatMap(({ dataPathMtu }) => dataPathMtu ?? []));
+  return [...mtus].toSorted((one, other) => one - other);
+}
+
+/**
+ * The underlay MTU of a cluster whose nodes' interfaces have these MTUs. It is the smallest, because a bridge silently drops a frame that
+ * is too large for its port. But no node takes IPv6 away from the others: a node that is too small for it fragments its tunnels' packets.
+ */
+function sharedMtu(mtus: readonly number[], vtep: string): number {
+  return Math.max(Math.min(...mtus), Math.min(Math.max(...mtus), ipv6MtuMin + tunnelHeaderBytes(vtep)));
 }
 
 /**
@@ -38,5 +59,8 @@ async function readUnderlay({ model, hostNetlink }: BaseContext): Promise<void> 
   const source = indexOf(advertised) === undefined ? await sourceAddressFor(hostNetlink, advertised) : undefined;
   const localVtep = source ?? advertised;
   const link = links.find(({ index }) => index === indexOf(localVtep));
-  model.setUnderlay({ uplinks, localVtep, ...(link && { underlayMtu: Math.min(link.mtu, jumboMtu) }) });
+  const dataPathMtu = link === undefined ? model.uplinks.dataPathMtu : Math.min(link.mtu, jumboMtu);
+  if (dataPathMtu === undefined) return model.setUnderlay({ uplinks, localVtep });
+  const underlayMtu = sharedMtu([dataPathMtu, ...peerMtus(model)], advertised);
+  model.setUnderlay({ uplinks: { ...uplinks, dataPathMtu }, localVtep, underlayMtu });
 }

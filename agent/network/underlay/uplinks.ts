@@ -25,6 +25,8 @@ export interface Uplinks {
   readonly networks: readonly string[];
   /** The MTU for bridges: that of the default route's interface, at most 1500. */
   readonly mtu: number;
+  /** The MTU of the interface that carries VXLAN. Absent until the host has found itself among the nodes. */
+  readonly dataPathMtu?: number;
 }
 
 export const noUplinks: Uplinks = { addresses: [], connected: [], networks: [], mtu: defaultMtu };

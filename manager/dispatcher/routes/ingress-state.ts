@@ -168,7 +168,7 @@ function placementOf(task: Task, node: Node | undefined): Placement | undefined 
 function describeNode(node: Node | undefined, view: View): NodeAddress | undefined {
   // Omit a node that has no VXLAN tunnel endpoint (VTEP) address or node number yet, because it is unreachable.
   if (node === undefined || node.network.vtepAddress === '' || node.network.number === 0) return undefined;
-  const { hostname, addresses } = node.description;
+  const { hostname, addresses, dataPathMtu } = node.description;
   return {
     nodeId: node.id,
     hostname,
@@ -177,5 +177,6 @@ function describeNode(node: Node | undefined, view: View): NodeAddress | undefin
     encryption: nodeEncryption(node, view.cluster()),
     ...(node.status.state === 'DOWN' && { down: true }),
     ...(view.cluster()?.spec.dataPathDetours === true && { detours: true }),
+    ...(dataPathMtu !== undefined && { dataPathMtu }),
   };
 }

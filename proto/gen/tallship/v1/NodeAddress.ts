@@ -21,6 +21,10 @@ export interface NodeAddressInput {
    */
   'detours'?: (boolean);
   /**
+   * As in NodeDescription.data_path_mtu. The agents derive the overlay networks' MTU from those of all nodes.
+   */
+  'dataPathMtu'?: (number);
+  /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */
   'encryption'?: (_tallship_v1_NodeEncryptionInput);
@@ -42,6 +46,10 @@ export interface NodeAddress {
    * True if the node takes detours around its dead links and forwards those of others, from ClusterSpec.data_path_detours.
    */
   'detours'?: (boolean);
+  /**
+   * As in NodeDescription.data_path_mtu. The agents derive the overlay networks' MTU from those of all nodes.
+   */
+  'dataPathMtu'?: (number);
   /**
    * The node's WireGuard key and the cluster's encryption settings. Managers of format version 1 do not send this.
    */

@@ -55,6 +55,10 @@ export interface NodeDescriptionInput {
    * One fault for each test of the host that fails, such as a synced write to one of its disks.
    */
   'conditions'?: (_tallship_v1_FaultInput)[];
+  /**
+   * The MTU of the interface that carries VXLAN. Absent until the agent has found that interface.
+   */
+  'dataPathMtu'?: (number);
 }
 
 export interface NodeDescription {
@@ -105,4 +109,8 @@ export interface NodeDescription {
    * One fault for each test of the host that fails, such as a synced write to one of its disks.
    */
   'conditions': (_tallship_v1_Fault)[];
+  /**
+   * The MTU of the interface that carries VXLAN. Absent until the agent has found that interface.
+   */
+  'dataPathMtu'?: (number);
 }
