@@ -22,6 +22,16 @@ export interface Route {
   /** The ID of the routing table. The main table is 254. */
   readonly table: number;
   readonly metric?: number;
+  /** The size of the largest packet, if it is not the link's MTU. */
+  readonly mtu?: number;
+  /** The preferred source address. */
+  readonly source?: string;
+  /** The kernel's RTN_* number (default: unicast). */
+  readonly type?: number;
+  /** The kernel's RTPROT_* number, which says who added the route (default: static). */
+  readonly protocol?: number;
+  /** Set if other links have a route with this destination and metric. They keep it, and this link's must be removed before it is set. */
+  readonly isPerLink?: boolean;
 }
 
 /** A policy routing rule: packets whose firewall mark, after masking, equals `mark` are routed by `table`. */
@@ -36,7 +46,8 @@ export interface RoutingRule {
 export const mainTable = 254;
 const routeMessage = { create: 24, remove: 25, get: 26 };
 const ruleMessage = { create: 32, remove: 33, get: 34 };
-const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, table: 15 };
+const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, metrics: 8, table: 15 };
+const mtuMetric = 2;
 const ruleAttribute = { priority: 6, mark: 10, table: 15, mask: 16 };
 const staticProtocol = 4;
 const unicast = 1;
@@ -44,15 +55,15 @@ const linkScope = 253;
 /** RTNH_F_ONLINK, which makes the kernel treat the gateway as directly reachable even if no local subnet contains it. */
 const onLink = 4;
 
-function header(family: number, length: number, rest: { table?: number; scope?: number; flags?: number } = {}): Buffer {
+function header(family: number, length: number, rest: Route & { scope: number; flags: number }): Buffer {
   const buffer = Buffer.alloc(12);
   buffer.writeUInt8(family, 0);
   buffer.writeUInt8(length, 1);
-  buffer.writeUInt8((rest.table ?? 0) > 255 ? 0 : (rest.table ?? 0), 4);
-  buffer.writeUInt8(staticProtocol, 5);
-  buffer.writeUInt8(rest.scope ?? 0, 6);
-  buffer.writeUInt8(unicast, 7);
-  buffer.writeUInt32LE(rest.flags ?? 0, 8);
+  buffer.writeUInt8(rest.table > 255 ? 0 : rest.table, 4);
+  buffer.writeUInt8(rest.protocol ?? staticProtocol, 5);
+  buffer.writeUInt8(rest.scope, 6);
+  buffer.writeUInt8(rest.type ?? unicast, 7);
+  buffer.writeUInt32LE(rest.flags, 8);
   return buffer;
 }
 
@@ -64,10 +75,14 @@ function routeRequest(type: number, flags: number, verb: string, route: Route): 
     ...(length === 0 ? [] : [{ type: attribute.destination, value: addressBytes(address) }]),
     ...(route.gateway === '' ? [] : [{ type: attribute.gateway, value: addressBytes(route.gateway) }]),
     ...(route.metric === undefined ? [] : [{ type: attribute.priority, value: u32(route.metric) }]),
+    ...(route.source === undefined ? [] : [{ type: attribute.source, value: addressBytes(route.source) }]),
+    ...(route.mtu === undefined
+      ? []
+      : [{ type: attribute.metrics, value: [{ type: mtuMetric, value: u32(route.mtu) }] }]),
   ];
   const direct = route.gateway === '';
   const fixed = header(familyOf(address), length, {
-    table: route.table,
+    ...route,
     scope: direct && familyOf(address) === familyNumber.ipv4 ? linkScope : 0,
     flags: direct ? 0 : onLink,
   });
@@ -80,7 +95,12 @@ function routeRequest(type: number, flags: number, verb: string, route: Route): 
 }
 
 export function replaceRoute(route: Route): KernelRequest {
-  return routeRequest(routeMessage.create, requestFlag.create | requestFlag.replace, 'set', route);
+  return routeRequest(
+    routeMessage.create,
+    requestFlag.create | (route.isPerLink === true ? 0 : requestFlag.replace),
+    'set',
+    route,
+  );
 }
 
 export function removeRoute(route: Route): KernelRequest {
@@ -95,6 +115,8 @@ export function parseRoute({ body }: Message): Route & { readonly type: number; 
   const family = body.readUInt8(0);
   const length = body.readUInt8(1);
   const any = family === familyNumber.ipv6 ? '::' : '0.0.0.0';
+  const mtu = readU32(decodeAttributes(attributes.get(attribute.metrics)).get(mtuMetric));
+  const source = readAddress(attributes.get(attribute.source));
   return {
     destination: `${readAddress(attributes.get(attribute.destination)) || any}/${length}`,
     gateway: readAddress(attributes.get(attribute.gateway)),
@@ -103,6 +125,8 @@ export function parseRoute({ body }: Message): Route & { readonly type: number; 
     metric: readU32(attributes.get(attribute.priority)),
     type: body.readUInt8(7),
     protocol: body.readUInt8(5),
+    ...(mtu !== 0 && { mtu }),
+    ...(source !== '' && { source }),
   };
 }
 

@@ -15,6 +15,8 @@ export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'names
   readonly nameServer: BalancerOptions['nameServer'] | undefined;
   /** Restores the container's interfaces, addresses and routes. */
   readonly repair: () => Promise<void>;
+  /** Fits the routes' MTUs to interfaces that the container has changed. */
+  readonly followLinks: () => Promise<void>;
 }
 
 const groups = [
@@ -37,6 +39,7 @@ export class ContainerReconciler {
   readonly #balancer: Balancer | undefined;
   readonly #services: Reconciler;
   readonly #repairs: Reconciler;
+  readonly #links: Reconciler | undefined;
   /** By network ID: addresses that have a new MAC address, while the container may have cached the old one. */
   readonly #movedAddresses = new Map<string, Set<string>>();
   #isStarting = true;
@@ -76,6 +79,13 @@ export class ContainerReconciler {
       reconcile: options.repair,
       onError: (error) => context.report('failed to repair a container network', { error }),
     });
+    if (ownMaster)
+      this.#links = new Reconciler({
+        clock,
+        inputs: [kernelChanges(clock, { namespacePath: sandbox.path, groups: [multicastGroup.link] })],
+        reconcile: options.followLinks,
+        onError: (error) => context.report('failed to update the MTU of a container', { error }),
+      });
     // Check an adopted container once, because its network may have changed while the agent was down.
     if (!options.isNew && !ownMaster) this.#repairs.markDirty();
   }
@@ -91,6 +101,7 @@ export class ContainerReconciler {
   stop(): void {
     void this.#services.stop();
     void this.#repairs.stop();
+    void this.#links?.stop();
     this.fallback.stop();
     this.announcer.stop();
   }

@@ -88,21 +88,12 @@ export class EndpointAllocator {
     others: readonly EndpointRecord[],
   ): EndpointRecord {
     const { endpoint: chosen, attachment } = this.choose(request, { network: bridge, aliases: [] }, '', others);
-    const mac = uplinkMacOf(this.#model.network(record.endpoint.networkId));
-    const outer = { endpoint: { ...chosen, mac }, port: '', attachment };
-    return this.withoutUnusableIpv6({ ...record, outer });
-  }
-
-  /**
-   * Takes away an outer IPv6 address that has no inner one: the endpoint's own, or on a network without IPv6 a substitute. Returns the same
-   * record if there is nothing to take away.
-   */
-  withoutUnusableIpv6(record: EndpointRecord): EndpointRecord {
-    const { endpoint, outer } = record;
-    if (outer === undefined || outer.endpoint.gatewayIpv6 === '') return record;
-    const mtu = overlayMtu(this.#model.network(endpoint.networkId), this.#model.cluster());
-    if ((endpoint.ipv6 !== '' || endpoint.gatewayIpv6 === '') && mtu >= ipv6MtuMin) return record;
-    return { ...record, outer: { ...outer, endpoint: { ...outer.endpoint, ipv6: '', gatewayIpv6: '' } } };
+    const network = this.#model.network(record.endpoint.networkId);
+    // An outer IPv6 address needs an inner one: the endpoint's own, or on a network without IPv6 a substitute.
+    const hasInner = record.endpoint.ipv6 !== '' || record.endpoint.gatewayIpv6 === '';
+    const hasIpv6 = hasInner && overlayMtu(network, this.#model.cluster()) >= ipv6MtuMin;
+    const endpoint = { ...chosen, mac: uplinkMacOf(network), ...(!hasIpv6 && { ipv6: '', gatewayIpv6: '' }) };
+    return { ...record, outer: { endpoint, port: '', attachment } };
   }
 
   #takenOn(network: NetworkRecord, others: readonly EndpointRecord[]): Set<string> {

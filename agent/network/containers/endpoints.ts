@@ -11,6 +11,7 @@ import { readLinks } from '../namespaces/kernel.ts';
 import { overlayBridge } from '../namespaces/overlay-plan.ts';
 import { configureDevice, limitDevice, attachMacvlan, attachVeth, flushNeighbours, setRoutes } from './attach.ts';
 import { rateOf } from './rate-option.ts';
+import { updateRouteMtus } from './route-mtus.ts';
 import {
   addressesOf,
   isBridge,
@@ -175,5 +176,6 @@ export async function repairEndpoints(context: Context, sandbox: SandboxRecord):
     else await attachEndpoint(context, sandbox, record);
   }
   await setRoutes(path, missingRoutes(endpoints, await readInside(path, endpoints)));
+  await updateRouteMtus(context, sandbox);
   return lost;
 }

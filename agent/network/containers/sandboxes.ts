@@ -19,6 +19,7 @@ import {
   updateMtus,
 } from './endpoints.ts';
 import { nameInterfaces } from './interface-names.ts';
+import { updateRouteMtus } from './route-mtus.ts';
 import { isEncrypted } from '../namespaces/host-plan.ts';
 import { HostPorts } from '../ports/host-ports.ts';
 import { readIfExists, type HostResolver } from '../names/host-resolver.ts';
@@ -258,14 +259,12 @@ export class Sandboxes {
    * the old MTU.
    */
   async #updateMtus(): Promise<void> {
-    const { model } = this.#context;
-    const { sandboxes } = model;
+    const { sandboxes } = this.#context.model;
     const update = async (containerId: string): Promise<void> => {
       const record = sandboxes.get(containerId);
       if (record === undefined) return;
-      const endpoints = record.endpoints.map((one) => this.#endpointAllocator.withoutUnusableIpv6(one));
-      if (endpoints.some((one) => !record.endpoints.includes(one))) await model.saveSandbox({ ...record, endpoints });
       await updateMtus(this.#context, record);
+      await updateRouteMtus(this.#context, record);
     };
     await Promise.all([...sandboxes.keys()].map((id) => this.#lock.run(id, () => update(id))));
   }
@@ -279,6 +278,13 @@ export class Sandboxes {
       repairCounts.container++;
       const container = record.request.containerName;
       this.#context.report('container network configuration has drifted; repairing it', { container, lost });
+    });
+  }
+
+  #followLinks(containerId: string): Promise<void> {
+    return this.#lock.run(containerId, async () => {
+      const record = this.#context.model.sandboxes.get(containerId);
+      if (record !== undefined) await updateRouteMtus(this.#context, record);
     });
   }
 
@@ -435,7 +441,13 @@ export class Sandboxes {
             forwardTo: () => this.forwardTo(this.#context.model.sandboxes.get(containerId) ?? record),
             ...(record.nameServer === undefined ? {} : { previous: record.nameServer }),
           });
-    const options = { isNew, nameServer, offset: this.#nextOffset++, repair: () => this.#repair(containerId) };
+    const options = {
+      isNew,
+      nameServer,
+      offset: this.#nextOffset++,
+      repair: () => this.#repair(containerId),
+      followLinks: () => this.#followLinks(containerId),
+    };
     this.#reconcilers.set(containerId, new ContainerReconciler(this.#context, record, options));
     return nameServer === undefined ? record : { ...record, nameServer };
   }
@@ -502,6 +514,7 @@ export class Sandboxes {
     const { model, firewall, overlays } = this.#context;
     const { path, endpoints, request } = reserved;
     await setRoutes(path, defaultRoutes(endpoints));
+    await updateRouteMtus(this.#context, reserved);
     const isStarted = reserved.nameServer !== undefined || this.#reconcilers.has(request.containerId);
     const record = isStarted || endpoints.length === 0 ? reserved : await this.#startServices(reserved, options);
     await model.saveSandbox(record);

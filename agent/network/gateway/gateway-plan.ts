@@ -28,7 +28,6 @@ export function uplinkState(
   translations: readonly Translation[],
 ): UplinkState {
   if (translations.length === 0) return { overlay: emptyNamespace, host: emptyNamespace };
-  // With the overlay's MTU, it is the host that fragments or refuses a larger packet.
   const link = {
     kind: 'port',
     mtu: overlayMtu(network, cluster),

@@ -192,16 +192,14 @@ for (const [address, target, any] of [
     await isRefused(plain, target, 9);
     const [server, client] = [await lab.datagrams(dual, 80, any), await lab.datagrams(lab.client, 0, any)];
     server.on('message', (message, from) => server.send(message, from.port, from.address));
+    client.send(Buffer.alloc(4000, 7), 8011, address);
+    assert.deepEqual((await once(client, 'message', { signal }))[0], Buffer.alloc(4000, 7));
+    await sh(lab.router, 'ip link set h9 mtu 1400');
     await eventually(async () => {
-      // The first datagram may only teach the client the overlay's MTU.
-      client.send(Buffer.alloc(4000, 7), 8011, address);
-      const [echo] = await once(client, 'message', { signal: AbortSignal.timeout(500) });
-      assert.deepEqual(echo, Buffer.alloc(4000, 7));
+      server.send(Buffer.alloc(1450), 9, target);
+      assert.match(await sh(dual, `ip route get ${target}`), /mtu 1400/);
     });
-    await eventually(async () => {
-      client.send(Buffer.alloc(1450), 8011, address);
-      assert.match(await sh(lab.client, `ip route get ${address}`), /mtu 1450/);
-    });
+    await sh(lab.router, 'ip link set h9 mtu 1500');
   });
 
 for (const [header, field, address, outside, gateway, any] of [
@@ -316,13 +314,13 @@ test('the containers of a network keep one gateway bridge when the first bridge 
   assert.equal(await ask(lab.client, '10.77.1.2', 8031), 'first 10.77.9.2');
 });
 
-test('a running container does without IPv6 once its MTU has become too small for it', async () => {
+test('a running container keeps IPv6 for outside traffic once the tunnel has become too small for it', async () => {
   const node = testNode(1);
   await host().call('tearDown', 'c15');
   await host().call('applyNodes', [{ ...node, network: { ...node.network, ingressIpv6: '' } }]);
   await sh(host().namespace, 'ip link set eth0 mtu 1320');
   await eventually(async () => {
-    assert.match(await sh(`${lab.directory}/host1/run/namespaces/c31`, 'ip link show eth0'), /mtu 1270/);
+    assert.match(await sh(`${lab.directory}/host1/run/namespaces/c31`, 'ip route get 172.18.6.32'), /mtu 1270/);
     assert.deepEqual((await host().call('observe')).differences, []);
   });
   for (const address of ['10.77.1.2', 'fd77:1::2']) assert.match(await ask(lab.client, address, 8031), /^first /);

@@ -20,7 +20,7 @@ import type { NetworkIndex } from '../network-index.ts';
 import { noDeadLinks, unreachableNodes, type DeadLinks } from '../paths/dead-links.ts';
 import { emptyNamespace, type AddressState, type LinkState, type NamespaceState } from './plan.ts';
 import { withoutPrefixLength, isGatewayName, providesGateway, isBridge, isIccEnabled } from '../records.ts';
-import { byGatewayPriority, endpointsOf, outerOf } from '../records.ts';
+import { byGatewayPriority, endpointsOf, isRouted, outerOf } from '../records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord, SubnetRecord } from '../records.ts';
 import { tunnelAddressOf, wireguardMtu } from '../wireguard/addressing.ts';
 
@@ -116,11 +116,21 @@ export function transportOf(cluster: Cluster, encrypted: boolean): Transport {
   return { local, mtu: tunnelMtu(wireguardMtu(underlayMtu, vtep), local), vtepOf: tunnelAddressOf };
 }
 
-export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
+/** The size of the largest packet between the containers of an overlay network. */
+export function overlayPathMtu(network: NetworkRecord, cluster: Cluster): number {
   const encrypted = isEncrypted(network, cluster);
   const { mtu } = transportOf(cluster, encrypted);
   // Cap an explicit MTU on an encrypted network, because it may have been set before encryption was turned on.
   return encrypted ? Math.min(mtu, network.mtu || mtu) : network.mtu || mtu;
+}
+
+/**
+ * The MTU of an overlay network's interfaces. With a gateway they also carry outside traffic, which takes no tunnel, so it is the
+ * containers' routes that have the path MTU.
+ */
+export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
+  const mtu = overlayPathMtu(network, cluster);
+  return isRouted(network) ? network.mtu || Math.max(defaultMtu, mtu) : mtu;
 }
 
 export function hostState(model: HostModel): NamespaceState {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:dgram';
 import { on } from 'node:events';
 import { after, before, test } from 'node:test';
@@ -54,14 +55,19 @@ async function startContainers(number: number): Promise<void> {
   }
 }
 
-/** Sends each size once, around the MTUs in question, and waits for it. An ICMP error would cost a datagram, and so fail the test. */
-async function carries(from: Place, to: Place, address: string, port = 80): Promise<void> {
+/** Payloads around all the MTUs in question. */
+const allSizes = [100, 1200, 1250, 1290, 1340, 1400, 1440, 1472, 4000];
+
+/** Sends each size once, and waits for it. An ICMP error would cost a datagram, and so fail the test. */
+async function carries(from: Place, to: Place, address: string, { port = 80, sizes = allSizes } = {}): Promise<void> {
   const family = address.includes(':') ? 'ipv6' : 'ipv4';
   const messages = on(to[family], 'message', { signal: AbortSignal.timeout(20_000) });
-  for (const bytes of [1, 1200, 1250, 1290, 1340, 1400, 1440, 1472, 4000]) {
-    from[family].send(Buffer.alloc(bytes), port, address);
-    const { value } = await messages.next().catch(() => assert.fail(`${bytes} bytes do not reach ${address}`));
-    assert.equal(value[0].length, bytes);
+  for (const bytes of sizes) {
+    const sent = randomBytes(bytes);
+    from[family].send(sent, port, address);
+    // Skip other datagrams, because a socket also gets those that it has sent to a group.
+    for (let received: Buffer | undefined; received?.equals(sent) !== true;)
+      received = (await messages.next().catch(() => assert.fail(`${bytes} bytes do not reach ${address}`))).value?.[0];
   }
   await messages.return?.();
 }
@@ -80,6 +86,11 @@ async function sharesMtu(mtu: number): Promise<void> {
     for (const { from, address } of pairs) await sh(from.path, `busybox ping -c1 -W1 ${address}`);
   });
   for (const { from, to, address } of pairs) await carries(from, to, address);
+  for (const number of [1, 2]) {
+    box(1, number).ipv4.setBroadcast(true);
+    for (const group of ['224.0.0.1', 'ff02::1', '255.255.255.255', '10.1.0.255'])
+      await carries(box(1, number), box(1, 3 - number), group);
+  }
 }
 
 before(async () => {
@@ -102,6 +113,24 @@ test('encryption lowers the MTU alike on both hosts', { skip }, async () => {
   await sharesMtu(1320);
 });
 
+test("outside traffic has the host's MTU in both directions", async () => {
+  const outside = await listenIn(lab.router);
+  for (const [number, mtu] of [
+    [1, 1500],
+    [2, 1450],
+  ] as const)
+    for (const network of [1, 2])
+      for (const [prefix, headerBytes] of [
+        [`10.77.${number}.`, 28],
+        [`fd77:${number}::`, 48],
+      ] as const) {
+        const [own, sizes] = [box(network, number), [100, mtu - headerBytes, 1472, 4000]];
+        await carries(own, outside, `${prefix}1`, { sizes });
+        await carries(outside, own, `${prefix}2`, { sizes, port: 8000 + network });
+        assert.deepEqual([pathMtu(`${prefix}1`, own.path), pathMtu(`${prefix}2`, lab.router)], [mtu, mtu]);
+      }
+});
+
 test('a host that is too small for IPv6 in a tunnel does not take it from the network', { skip }, async () => {
   await announce([1500, 1300], true);
   await sharesMtu(1280);
@@ -113,4 +142,17 @@ test('the MTU rises with that of the smallest host', async () => {
   for (const { namespace } of lab.hosts) await sh(namespace, 'ip route flush cache');
   await sharesMtu(1450);
   for (const each of lab.hosts) assert.deepEqual(await each.call('warnings'), []);
+});
+
+test('the routes follow an interface that its container changes, and return after a repair', async () => {
+  const { namespacePath } = await host(1).call('setUp', testRequest(testTask('vpn', { host: 1, number: 21 })));
+  const hasMtus = (path: string, inside: number, outside: number): Promise<void> =>
+    eventually(async () => {
+      const mtus = ['10.1.0.12', 'fd01::12', 'ff05::2', '10.77.9.2', 'fd77:9::2'].map((to) => pathMtu(to, path));
+      assert.deepEqual(mtus, [inside, inside, inside, outside, outside]);
+    });
+  await sh(namespacePath, 'ip link set eth0 mtu 1300');
+  await hasMtus(namespacePath, 1300, 1300);
+  await sh(box(1, 1).path, 'ip link delete eth0');
+  await hasMtus(box(1, 1).path, 1450, 1500);
 });

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
-import { openSocket, runOrThrow, spawnProcess } from '../../host/index.ts';
+import { openSocket, pathMtu, runOrThrow, spawnProcess } from '../../host/index.ts';
 import { TestLab, ask, eventually, wireguardDeviceOf } from '../testing/lab.ts';
 import type { TestHost } from '../testing/lab.ts';
 import { testLayout } from '../testing/policies.ts';
@@ -211,7 +211,7 @@ describe('VXLAN over WireGuard', { skip }, () => {
     await whileEchoing(() => announce(true));
     await Promise.all(outside.map(echo));
     await assertHidden(echoAll);
-    assert.match(await shell(box(1), 'ip link show eth0'), /mtu 1370/);
+    assert.equal(pathMtu('10.1.0.12', box(1)), 1370);
     assert.deepEqual((await host(1).call('observe')).differences, []);
   });
 
