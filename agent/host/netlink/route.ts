@@ -41,6 +41,10 @@ export interface RoutingRule {
   readonly mark: number;
   readonly mask: number;
   readonly table: number;
+  /** The only source address to which the rule applies. */
+  readonly from?: string;
+  /** Set if the table's default route does not count, as with `suppress_prefixlength 0`. */
+  readonly skipsDefault?: boolean;
 }
 
 export const mainTable = 254;
@@ -48,7 +52,7 @@ const routeMessage = { create: 24, remove: 25, get: 26 };
 const ruleMessage = { create: 32, remove: 33, get: 34 };
 const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, metrics: 8, table: 15 };
 const mtuMetric = 2;
-const ruleAttribute = { priority: 6, mark: 10, table: 15, mask: 16 };
+const ruleAttribute = { source: 2, priority: 6, mark: 10, suppressedLength: 14, table: 15, mask: 16 };
 const staticProtocol = 4;
 const unicast = 1;
 const linkScope = 253;
@@ -147,10 +151,13 @@ function ruleRequest(type: number, flags: number, verb: string, rule: RoutingRul
     { type: ruleAttribute.mark, value: u32(rule.mark) },
     { type: ruleAttribute.mask, value: u32(rule.mask) },
     { type: ruleAttribute.table, value: u32(rule.table) },
+    ...(rule.from === undefined ? [] : [{ type: ruleAttribute.source, value: addressBytes(rule.from) }]),
+    ...(rule.skipsDefault === true ? [{ type: ruleAttribute.suppressedLength, value: u32(0) }] : []),
   ];
   const fixed = Buffer.alloc(12);
   const lookUpTable = 1;
   fixed.writeUInt8(familyNumber[rule.family], 0);
+  if (rule.from !== undefined) fixed.writeUInt8(8 * addressBytes(rule.from).length, 2);
   fixed.writeUInt8(lookUpTable, 7);
   return {
     action: `${verb} ${rule.family} routing rule ${rule.priority}`,
@@ -172,11 +179,15 @@ export const ruleDump = { type: ruleMessage.get, body: Buffer.alloc(12) };
 
 export function parseRule({ body }: Message): RoutingRule {
   const attributes = decodeAttributes(body.subarray(12));
+  const from = readAddress(attributes.get(ruleAttribute.source));
+  const suppressed = attributes.get(ruleAttribute.suppressedLength);
   return {
     family: body.readUInt8(0) === familyNumber.ipv6 ? 'ipv6' : 'ipv4',
     priority: readU32(attributes.get(ruleAttribute.priority)),
     mark: readU32(attributes.get(ruleAttribute.mark)),
     mask: readU32(attributes.get(ruleAttribute.mask)),
     table: readU32(attributes.get(ruleAttribute.table)) || body.readUInt8(4),
+    ...(from !== '' && { from }),
+    ...(suppressed !== undefined && readU32(suppressed) === 0 && { skipsDefault: true }),
   };
 }

@@ -12,6 +12,7 @@ import { overlayBridge } from '../namespaces/overlay-plan.ts';
 import { configureDevice, limitDevice, attachMacvlan, attachVeth, flushNeighbours, setRoutes } from './attach.ts';
 import { rateOf } from './rate-option.ts';
 import { updateRouteMtus } from './route-mtus.ts';
+import { hasMacvlan, updateSourceRoutes } from './source-routes.ts';
 import {
   addressesOf,
   isBridge,
@@ -150,9 +151,9 @@ export async function detachEndpoint(
  * Removes a container's macvlan interfaces. The kernel destroys a deleted namespace some time later, and until then their parents refuse
  * the same MAC addresses to the next container. They are found by their kind, because a container may rename them.
  */
-export async function removeMacvlans({ path, endpoints }: SandboxRecord): Promise<void> {
-  if (endpoints.every(({ port }) => port !== '') || !isNamespace(path)) return;
-  using inside = Netlink.open(path);
+export async function removeMacvlans(sandbox: SandboxRecord): Promise<void> {
+  if (!hasMacvlan(sandbox) || !isNamespace(sandbox.path)) return;
+  using inside = Netlink.open(sandbox.path);
   const macvlans = (await readLinks(inside)).filter(({ kind }) => kind === 'macvlan');
   await inside.applyAll(
     macvlans.map(({ name }) => removeLink(name)),
@@ -176,6 +177,7 @@ export async function repairEndpoints(context: Context, sandbox: SandboxRecord):
     else await attachEndpoint(context, sandbox, record);
   }
   await setRoutes(path, missingRoutes(endpoints, await readInside(path, endpoints)));
+  if (hasMacvlan(sandbox)) await updateSourceRoutes(sandbox);
   await updateRouteMtus(context, sandbox);
   return lost;
 }

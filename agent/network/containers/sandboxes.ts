@@ -20,6 +20,7 @@ import {
 } from './endpoints.ts';
 import { nameInterfaces } from './interface-names.ts';
 import { updateRouteMtus } from './route-mtus.ts';
+import { hasMacvlan, updateSourceRoutes } from './source-routes.ts';
 import { isEncrypted } from '../namespaces/host-plan.ts';
 import { HostPorts } from '../ports/host-ports.ts';
 import { readIfExists, type HostResolver } from '../names/host-resolver.ts';
@@ -103,10 +104,7 @@ export class Sandboxes {
   }
 
   tearDown(containerId: string): Promise<void> {
-    return this.#lock.run(containerId, async () => {
-      const record = this.#context.model.sandboxes.get(containerId);
-      if (record !== undefined) await this.#tearDownNow(record);
-    });
+    return this.#withRecord(containerId, (record) => this.#tearDownNow(record));
   }
 
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
@@ -259,32 +257,29 @@ export class Sandboxes {
    * the old MTU.
    */
   async #updateMtus(): Promise<void> {
-    const { sandboxes } = this.#context.model;
-    const update = async (containerId: string): Promise<void> => {
-      const record = sandboxes.get(containerId);
-      if (record === undefined) return;
+    const update = async (record: SandboxRecord): Promise<void> => {
       await updateMtus(this.#context, record);
       await updateRouteMtus(this.#context, record);
     };
-    await Promise.all([...sandboxes.keys()].map((id) => this.#lock.run(id, () => update(id))));
+    await Promise.all([...this.#context.model.sandboxes.keys()].map((id) => this.#withRecord(id, update)));
+  }
+
+  /** Runs `work` under the container's lock, unless the container is gone by then. */
+  #withRecord(containerId: string, work: (record: SandboxRecord) => Promise<void>): Promise<void> {
+    return this.#lock.run(containerId, async () => {
+      const record = this.#context.model.sandboxes.get(containerId);
+      if (record !== undefined) await work(record);
+    });
   }
 
   #repair(containerId: string): Promise<void> {
-    return this.#lock.run(containerId, async () => {
-      const record = this.#context.model.sandboxes.get(containerId);
-      if (record === undefined || !isAlive(record)) return;
+    return this.#withRecord(containerId, async (record) => {
+      if (!isAlive(record)) return;
       const lost = await repairEndpoints(this.#context, record);
       if (lost.length === 0) return;
       repairCounts.container++;
       const container = record.request.containerName;
       this.#context.report('container network configuration has drifted; repairing it', { container, lost });
-    });
-  }
-
-  #followLinks(containerId: string): Promise<void> {
-    return this.#lock.run(containerId, async () => {
-      const record = this.#context.model.sandboxes.get(containerId);
-      if (record !== undefined) await updateRouteMtus(this.#context, record);
     });
   }
 
@@ -446,7 +441,7 @@ export class Sandboxes {
       nameServer,
       offset: this.#nextOffset++,
       repair: () => this.#repair(containerId),
-      followLinks: () => this.#followLinks(containerId),
+      followLinks: () => this.#withRecord(containerId, (current) => updateRouteMtus(this.#context, current)),
     };
     this.#reconcilers.set(containerId, new ContainerReconciler(this.#context, record, options));
     return nameServer === undefined ? record : { ...record, nameServer };
@@ -514,6 +509,7 @@ export class Sandboxes {
     const { model, firewall, overlays } = this.#context;
     const { path, endpoints, request } = reserved;
     await setRoutes(path, defaultRoutes(endpoints));
+    if (options?.isNew !== true || hasMacvlan(reserved)) await updateSourceRoutes(reserved);
     await updateRouteMtus(this.#context, reserved);
     const isStarted = reserved.nameServer !== undefined || this.#reconcilers.has(request.containerId);
     const record = isStarted || endpoints.length === 0 ? reserved : await this.#startServices(reserved, options);
