@@ -19,7 +19,6 @@ import {
   openOwnCluster,
   replicasOf,
   tolerateStalls,
-  tsctl,
   waitLimitMs,
   type Cluster,
 } from '../e2e/cluster.ts';
@@ -60,6 +59,7 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
 
   const docker: Engine = {
     host: dockerHost,
+    lanAddress: '192.168.91.60',
     virtualIps: () => Promise.resolve([]),
     onHost: shell,
     async inService(service, script) {
@@ -70,6 +70,7 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
   };
   const tallship: Engine = {
     host: 'h1',
+    lanAddress: '192.168.91.61',
     async virtualIps() {
       const services = await shell('h1', 'tsctl service inspect $(tsctl service ls -q)');
       return services.match(/(10\.9\d\.0\.|fd92::)[\da-f]+/g) ?? [];
@@ -91,11 +92,14 @@ describe("a container's network", { skip: withoutDocker || installOnDemand('dock
       tolerateStalls(cluster),
       startDocker(cluster.lab, dockerHost, dockerDirectories()),
       pushImage(cluster.lab, { ...image, command: ['sh'] }),
-      ...Object.entries({ h1: 'host', [dockerHost]: 'host', [lab.routerName]: 'outside' }).map(([host, name]) =>
-        shell(host, `setsid ${probe} serve ${name} >/dev/null 2>&1 </dev/null &`),
+      ...Object.entries({ h1: 'host', h2: 'outside', [dockerHost]: 'host', [lab.routerName]: 'outside' }).map(
+        ([host, name]) => shell(host, `setsid ${probe} serve ${name} >/dev/null 2>&1 </dev/null &`),
       ),
     ]);
-    await Promise.all([withDocker(`${compose} up --detach`), tsctl(cluster, ['stack', 'deploy', '-c', composeFile])]);
+    await Promise.all([
+      withDocker(`LAN_ADDRESS=${docker.lanAddress} ${compose} up --detach`),
+      shell('h1', `LAN_ADDRESS=${tallship.lanAddress} tsctl stack deploy -c ${composeFile}`),
+    ]);
   });
   after(() => cluster && lab.down(cluster.lab));
 

@@ -15,7 +15,7 @@ services:
     <<: *h1
     command: probe serve client
     networks: [front]
-    ports: ['8700:7000']
+    ports: ['8700:7000', '8700:7000/udp']
   neighbour:
     <<: *h1
     command: probe serve neighbour
@@ -26,6 +26,7 @@ services:
     networks:
       front: { aliases: [api] }
       back: { priority: 1 }
+    ports: ['8701:7000/udp']
   pool:
     <<: *h1
     command: probe serve pool
@@ -39,6 +40,13 @@ services:
     <<: *h1
     command: probe serve hidden
     networks: [closed]
+  hub:
+    <<: *h1
+    command: probe serve hub
+    networks:
+      east: {}
+      lan: { ipv4_address: $LAN_ADDRESS }
+    ports: ['8702:7000']
 
 networks:
   front:
@@ -53,3 +61,7 @@ networks:
     ipam: { config: [{ subnet: 10.94.0.0/24 }] }
   east:
     ipam: { config: [{ subnet: 10.95.0.0/24 }] }
+  lan:
+    driver: macvlan
+    driver_opts: { parent: eth0 }
+    ipam: { config: [{ subnet: 192.168.91.0/24, gateway: 192.168.91.1, ip_range: 192.168.91.56/29 }] }

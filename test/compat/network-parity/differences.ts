@@ -34,5 +34,13 @@ export const differences: Readonly<Record<string, readonly Change[]>> = {
     add(/^server: addresses/, 'eth1 {link-local}/64', 'eth1 {substitute}/128'),
     add(/^server: IPv6 routes/, 'fe80::/64 dev eth1', '{substitute} dev eth1'),
   ],
-  MTU: [replace(/: interfaces/, 'mtu 1500', 'mtu 1450')],
+  MTU: [
+    replace(/^hidden: interfaces/, 'mtu 1500', 'mtu 1450'),
+    replace(/: sizes to (a container|the gateway)/, /(?<=out: )1500/, '1450'),
+    replace(/: sizes to a container/, /(?<=back: )1500/, '1450'),
+  ],
+  'Published ports': [
+    replace(/: hops to a forwarded port/, '1 hops, needs a limit of 2', '2 hops, needs a limit of 3'),
+  ],
+  Macvlan: [add(/^hub: routing rules/, 'from {lan}')],
 };

@@ -5,6 +5,8 @@ import { mainAddress, routerName } from '../../../deploy/lab/index.ts';
 export interface Engine {
   /** The host of the service `client`. */
   readonly host: string;
+  /** The address of the service `hub` on the LAN, which both engines share. */
+  readonly lanAddress: string;
   /** Runs a shell script in each container of a service, and returns the outputs. */
   inService(service: string, script: string): Promise<string[]>;
   onHost(host: string, script: string): Promise<string>;
@@ -16,7 +18,7 @@ export type Observations = Record<string, string[]>;
 
 type Questions = Readonly<Record<string, string>>;
 
-const services = ['client', 'neighbour', 'server', 'pool', 'tied', 'hidden'];
+const services = ['client', 'neighbour', 'server', 'pool', 'tied', 'hidden', 'hub'];
 const router = mainAddress(routerName);
 
 const own: Questions = {
@@ -30,6 +32,12 @@ const own: Questions = {
 
 const lookUp = (name: string, type = 'a'): string =>
   `nslookup -type=${type} ${name}. 2>&1 | sed -n '/^Name:/,$s/^Address: //p'`;
+
+/** Asks for the hop limits and the packet sizes between the asker and a responder. */
+const measure = (name: string, target: string, program = 'probe'): Questions => ({
+  [`hops to ${name}`]: `${program} hops ${target}`,
+  [`sizes to ${name}`]: `${program} sizes ${target}`,
+});
 
 const questions: Readonly<Record<string, Questions>> = {
   client: {
@@ -51,6 +59,11 @@ const questions: Readonly<Record<string, Questions>> = {
     'source of a broadcast': 'probe udp 10.91.0.255 4',
     'source of a limited broadcast': 'probe udp 255.255.255.255 4',
     'source of a multicast': 'probe udp 239.1.2.3 3',
+    ...measure('a container here', 'neighbour'),
+    ...measure('a container elsewhere', 'server'),
+    ...measure('the gateway', '10.91.0.1'),
+    ...measure('the host', '$HOST'),
+    ...measure('the outside', router),
   },
   server: {
     ...own,
@@ -63,8 +76,11 @@ const questions: Readonly<Record<string, Questions>> = {
     'replica as a source': `probe tcp $(${lookUp('server')})`,
     'replica as an IPv6 source': `probe tcp $(${lookUp('server', 'aaaa')})`,
     'IPv6 multicast': 'probe udp ff05::1:23 2',
+    ...measure('a container with IPv6', `$(${lookUp('server', 'aaaa')})`),
+    ...measure('the gateway with IPv6', 'fd92::1'),
   },
   tied: { 'default route': 'ip -4 route | grep -o "default via [^ ]*"' },
+  hub: { 'routing rules': 'ip -4 rule | grep -o "from [^ ]*"', 'outside source': `probe tcp ${mainAddress('h2')}` },
   hidden: { ...own, outside: `probe tcp ${router}` },
 };
 
@@ -87,7 +103,7 @@ async function ownersOf(engine: Engine): Promise<Map<string, string>> {
 }
 
 /** Replaces the part of each address that an engine chooses. */
-function anonymize(line: string, owners: ReadonlyMap<string, string>, host: string): string {
+function anonymize(line: string, owners: ReadonlyMap<string, string>, { host, lanAddress }: Engine): string {
   return line
     .replaceAll(/(10\.9\d\.0\.|fd92::)([\da-f]+)/g, (address: string, network: string, number: string) =>
       ['0', '1'].includes(number) ? address : `${network}{${owners.get(address) ?? 'unknown'}}`,
@@ -96,6 +112,7 @@ function anonymize(line: string, owners: ReadonlyMap<string, string>, host: stri
     .replaceAll(/fd74:7300::[\da-f:]+/g, '{substitute}')
     .replaceAll(/172\.\d+\.\d+\.\d+/g, '{ts_gwbridge}')
     .replaceAll(mainAddress(host), '{host}')
+    .replaceAll(lanAddress, '{lan}')
     .replaceAll(/\s+/g, ' ')
     .trim();
 }
@@ -114,7 +131,17 @@ export async function observe(engine: Engine, probe: string): Promise<Observatio
       'published port': `${probe} tcp ${host} 8700`,
       'published port on loopback': `${probe} tcp 127.0.0.1 8700`,
     }),
-    outside: onHost(routerName, { 'published port': `${probe} tcp ${host} 8700` }),
+    outside: onHost(routerName, {
+      'published port': `${probe} tcp ${host} 8700`,
+      'macvlan address': `${probe} tcp ${engine.lanAddress}`,
+      ...measure('a published port', `${host} 8700`, probe),
+      // Try no sizes here, because the router would remember the tunnel's MTU for all its packets to the host.
+      'hops to a forwarded port': `${probe} hops ${host} 8701`,
+    }),
+    'another subnet': onHost('h2', {
+      'macvlan address': `${probe} tcp ${engine.lanAddress}`,
+      'published port beside macvlan': `${probe} tcp ${host} 8702`,
+    }),
     ...Object.fromEntries(
       Object.entries(questions).map(([service, asked]) => [
         service,
@@ -130,7 +157,7 @@ export async function observe(engine: Engine, probe: string): Promise<Observatio
     for (const answer of texts.flatMap((text) => text.split(marker).slice(1))) {
       const [question, ...lines] = answer.trim().split('\n');
       const key = `${place}: ${question}`;
-      const all = [...(observations[key] ?? []), ...lines.map((line) => anonymize(line, owners, engine.host))];
+      const all = [...(observations[key] ?? []), ...lines.map((line) => anonymize(line, owners, engine))];
       observations[key] = [...new Set(all)].toSorted();
     }
   return observations;
