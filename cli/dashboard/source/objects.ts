@@ -13,6 +13,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
 import { formatPorts } from '../../../proto/model/network/port-range.ts';
 import { pairLines, shortId } from '../../output/units.ts';
+import { networkOwnerOf } from '../../topology/sidecars.ts';
 import type * as api from '../api.ts';
 import { jobOf } from './jobs.ts';
 import { autoscaleOf, imageOf, progressOf, type RatedTask } from './progress.ts';
@@ -82,18 +83,15 @@ function networksOf(
   byName: ReadonlyMap<string, Service>,
   networks: readonly Network[],
 ): Pick<api.Service, 'networkIds' | 'networkOwner'> {
-  const chain = new Set([service]);
-  for (const { spec } of chain) {
-    const next = byName.get(/^service:(.+)/.exec(spec.task.container.networkMode)?.[1] ?? '');
-    if (next !== undefined) chain.add(next);
-  }
-  const { name, task } = ([...chain].at(-1) ?? service).spec;
+  const isSidecar = service.spec.task.container.networkMode.startsWith('service:');
+  const owner = (isSidecar && byName.get(networkOwnerOf([...byName.values()], service.spec.name))) || service;
+  const { name, task } = owner.spec;
   return {
     networkIds:
       task.container.networkMode === 'none'
         ? networks.filter(({ spec }) => spec.name === 'none').map(({ id }) => id)
         : task.networks.map(({ network }) => network),
-    ...(chain.size > 1 && { networkOwner: name }),
+    ...(owner !== service && { networkOwner: name }),
   };
 }
 

@@ -25,6 +25,7 @@ export interface ProjectEngine extends Engine {
 
 const python = '/usr/bin/python3';
 const dockerHost = 'h3';
+const lanAddresses = { docker: '192.168.91.60', tallship: '192.168.91.61' };
 
 /** The files of the modules that the probes load. */
 function pythonModules(): string[] {
@@ -37,7 +38,7 @@ function pythonModules(): string[] {
  * `probe:1`.
  */
 export function useEngines(name: string, composeFile: string): Record<'docker' | 'tallship', ProjectEngine> {
-  const compose = `/var/cache/tallship-test/newer/docker-compose/docker-compose -f ${composeFile}`;
+  const compose = `LAN_ADDRESS=${lanAddresses.docker} /var/cache/tallship-test/newer/docker-compose/docker-compose -f ${composeFile}`;
   let cluster: Cluster;
   const shell = (host: string, script: string, input = ''): Promise<string> =>
     onHost(cluster, host, ['sh', '-c', script], { input, timeoutMs: waitLimitMs });
@@ -55,13 +56,17 @@ export function useEngines(name: string, composeFile: string): Record<'docker' |
       startDocker(cluster.lab, dockerHost, dockerDirectories()),
       pushImage(cluster.lab, { name: 'probe:1', programs: [python], files: pythonModules(), overlay, command: ['sh'] }),
     ]);
-    await Promise.all([withDocker(`${compose} up --detach`), tsctl(cluster, ['stack', 'deploy', '-c', composeFile])]);
+    await Promise.all([
+      withDocker(`${compose} up --detach`),
+      shell('h1', `LAN_ADDRESS=${lanAddresses.tallship} tsctl stack deploy -c ${composeFile}`),
+    ]);
   });
   after(() => cluster && lab.down(cluster.lab));
 
   return {
     docker: {
       host: dockerHost,
+      lanAddress: lanAddresses.docker,
       virtualIps: () => Promise.resolve([]),
       onHost: shell,
       async inService(service, script) {
@@ -73,6 +78,7 @@ export function useEngines(name: string, composeFile: string): Record<'docker' |
     },
     tallship: {
       host: 'h1',
+      lanAddress: lanAddresses.tallship,
       async virtualIps() {
         const services = await shell('h1', 'tsctl service inspect $(tsctl service ls -q)');
         return services.match(/(10\.9\d\.0\.|fd92::)[\da-f]+/g) ?? [];
