@@ -65,6 +65,7 @@ export {
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './network/vxlan-probe.ts';
 export { processEnd } from './processes/process-end.ts';
 export { pathMtu } from './network/path-mtu.ts';
+export { FrameSocket } from './network/frame-socket.ts';
 export { PacketTap } from './network/packet-tap.ts';
 export type { PacketCondition, CapturedPacket } from './network/packet-tap.ts';
 export { boundPort, openSocket, ownListeners } from './network/sockets.ts';

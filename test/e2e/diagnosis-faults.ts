@@ -97,7 +97,7 @@ export const faults: readonly Fault[] = [
     undo: 'nft delete table ip site',
     expect: {
       check:
-        /^1: .*✗ port 8107 on h2, from h1: MTU black hole: packets of 1300 bytes pass, but those of 1450 .*, in replies from h2; the firewall on h2 .*length > 1300 drop\n✗ outbound traffic from d_server.1 on h2: \d+% packet loss .*; the firewall on h2 .*numgen/s,
+        /^1: .*✗ port 8107 on h2, from h1: MTU black hole: packets of 1300 bytes pass, but those of 1500 .*, in replies from h2; the firewall on h2 .*length > 1300 drop\n✗ outbound traffic from d_server.1 on h2: \d+% packet loss .*; the firewall on h2 .*numgen/s,
     },
   },
   {
@@ -260,7 +260,7 @@ export const faults: readonly Fault[] = [
     name: 'a wrong MTU in a container',
     on: 'h2',
     inject: '$IN_SERVER ip link set eth0 mtu 1300',
-    undo: '$IN_SERVER ip link set eth0 mtu 1450',
+    undo: '$IN_SERVER ip link set eth0 mtu 1500',
     expect: { [trace]: /^1: .*MTU black hole: packets of 130\d bytes pass, but those of 1450/s },
   },
   {

@@ -102,7 +102,7 @@ test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
     expectAll({
       check:
         /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections, 2 pass full-size.*containers on \d of \d nodes reach another node/s,
-      topology: /^0: .*\n {2}layout compose, gateway 10\.0\.\d\.1 on each host\nd_inner .*\n {2}layout compose\n/s,
+      topology: /^0: .*\n {2}layout compose, gateway 10\.213\.\d\.1 on each host\nd_inner .*\n {2}layout compose\n/s,
       'inspect d_default': /"layout": "compose"/,
       'trace d_client.1 server': /^0: .*replied.*h1 +tunnel to h2 +→ +←\n +h2 +tunnel from h1 +→ +←/s,
       'trace d_client server:80':

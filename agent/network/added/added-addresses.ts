@@ -1,6 +1,5 @@
 import type { Reconciler } from '../../../proto/base/index.ts';
-import { Netlink, isNamespace } from '../../host/index.ts';
-import { FrameSocket } from '../../host/network/frame-socket.ts';
+import { FrameSocket, Netlink, isNamespace } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { carriesMulticast, floodDevice } from '../multicast/flood-plan.ts';
 import { readLinkIndex } from '../namespaces/kernel.ts';

@@ -29,7 +29,7 @@ const addressesOf = (guards: readonly Guard[], family: Family): string[] =>
   guards.flatMap(({ record }) => withoutPrefixLength(record.endpoint[family]) || []);
 
 function addGuardedSets({ sets }: Table, guards: readonly Guard[]): void {
-  // Leave out the outer endpoints. They have the MAC address that all uplinks share, so routed packets would match as if they were bridged.
+  // Leave out the outer endpoints. They have their uplink's MAC address, so routed packets would match as if they were bridged.
   const macs = guards.filter(({ record }) => record.port !== '').map(({ record }) => macOf(record.endpoint));
   sets.set('guarded', setOf('ether_addr', macs));
   for (const family of families)

@@ -23,7 +23,6 @@ interface Fallback {
  */
 const firstRelayPort = 64_000;
 const targetsMax = 128;
-export const isRelayPort = (port: number): boolean => firstRelayPort <= port && port < firstRelayPort + targetsMax;
 
 /**
  * Serves IPv6 clients of a published port whose program listens on IPv4 only. The kernel decides for each new flow, inside the container:
