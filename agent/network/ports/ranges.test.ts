@@ -129,11 +129,16 @@ test('a long range leaves an IPv6 relay to a single port, and no relay takes a p
   assert.deepEqual([...freePorts(ranges).take(2)], [49_151, 49_150]);
 });
 
-test('a long range leaves a probe to a single port', () => {
-  const ports = [range(20_000, 20_000, 1000), range(8080, 80, 1)].map((one) => ({ ...one, protocol: 'TCP' as const }));
-  const published = [{ serviceId: 'ftp', name: 'ftp', nodeIds: [self.nodeId], ports }];
-  const targets = publishedTargets({ nodeId: self.nodeId, nodes: [self], published, localVtep: '10.9.0.1' }, undefined);
-  assert.deepEqual([targets.length, targets[0]?.port, targets.at(-1)?.port], [256, 8080, 20_254]);
+test('a long range is probed only if the service has no single port, and only up to a limit', () => {
+  const probed = (...ranges: ReturnType<typeof range>[]) => {
+    const ports = ranges.map((one) => ({ ...one, protocol: 'TCP' as const }));
+    const published = [{ serviceId: 'ftp', name: 'ftp', nodeIds: [self.nodeId], ports }];
+    const model = { nodeId: self.nodeId, nodes: [self], published, localVtep: '10.9.0.1' };
+    return publishedTargets(model, undefined).map(({ port }) => port);
+  };
+  assert.deepEqual(probed(range(20_000, 20_000, 1000), range(8080, 80, 1)), [8080]);
+  const ports = probed(range(20_000, 20_000, 1000));
+  assert.deepEqual([ports.length, ports[0], ports.at(-1)], [256, 20_000, 20_255]);
 });
 
 test("one busy port refuses a container's whole range, and leaves the other ports free", async (t) => {
