@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { installOnDemand } from '../../proto/testing/requirements.ts';
 import { eventually, waitLimitMs } from '../e2e/cluster.ts';
@@ -28,15 +28,8 @@ function withDifferences(underDocker: Observations): Observations {
 }
 
 describe("a container's network", { skip: withoutDocker || installOnDemand('docker-compose') }, () => {
-  const { docker, tallship } = useEngines('network-parity', join(directory, 'compose.yaml'));
-  const servers = { h1: 'host', h2: 'outside', [docker.host]: 'host', [lab.routerName]: 'outside' };
-  before(() =>
-    Promise.all(
-      Object.entries(servers).map(([host, name]) =>
-        tallship.onHost(host, `setsid ${probe} serve ${name} >/dev/null 2>&1 </dev/null &`),
-      ),
-    ),
-  );
+  const servers = { h1: 'host', h2: 'outside', h3: 'host', [lab.routerName]: 'outside' };
+  const { docker, tallship } = useEngines('network-parity', join(directory, 'compose.yaml'), servers);
 
   it('looks as it does under Compose, apart from the known differences', async () => {
     // On a busy machine, a probe can miss an answer.

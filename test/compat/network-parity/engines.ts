@@ -35,9 +35,13 @@ function pythonModules(): string[] {
 
 /**
  * Adds the hooks that run the project `parity` of a Compose file during the current suite, in a lab with this name. The project's image is
- * `probe:1`.
+ * `probe:1`. `servers` names the probe's server on each host that gets one. They start first, so that they join no group on Docker's bridges.
  */
-export function useEngines(name: string, composeFile: string): Record<'docker' | 'tallship', ProjectEngine> {
+export function useEngines(
+  name: string,
+  composeFile: string,
+  servers: Readonly<Record<string, string>> = {},
+): Record<'docker' | 'tallship', ProjectEngine> {
   const compose = `LAN_ADDRESS=${lanAddresses.docker} /var/cache/tallship-test/newer/docker-compose/docker-compose -f ${composeFile}`;
   let cluster: Cluster;
   const shell = (host: string, script: string, input = ''): Promise<string> =>
@@ -55,6 +59,9 @@ export function useEngines(name: string, composeFile: string): Record<'docker' |
       tolerateStalls(cluster),
       startDocker(cluster.lab, dockerHost, dockerDirectories()),
       pushImage(cluster.lab, { name: 'probe:1', programs: [python], files: pythonModules(), overlay, command: ['sh'] }),
+      ...Object.entries(servers).map(([host, server]) =>
+        shell(host, `setsid ${overlay}/bin/probe serve ${server} >/dev/null 2>&1 </dev/null &`),
+      ),
     ]);
     await Promise.all([
       withDocker(`${compose} up --detach`),
