@@ -260,7 +260,7 @@ test('a stopped site gets a note whose command starts it', async (t) => {
   await stack.deploy(chain({ ...service('web', 'v1', { network: 'net' }), labels: { ...labels, ...domain } }));
   await type('stack stop -p s');
   const api = notificationsService(cluster.store, () => notified.detector);
-  const notes = async (): Promise<string> => String((await api.ListProblems({ stack: '' }, undefined as never)).notes);
+  const notes = async (): Promise<string> => String((await api.ListProblems({ stack: '' }, {} as never)).notes);
   const [, command = ''] = /^service web is stopped, so shop.test is down; .*`(.*)`$/.exec(await notes()) ?? [];
   await type(command);
   assert.deepEqual([await notes(), tasksOf('web').some(isServing)], ['', true]);
