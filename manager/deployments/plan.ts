@@ -127,7 +127,7 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
     );
     return { type: 'fail', error, progress: [], isUnchanged: true };
   }
-  const routes = routesBefore(view, deployment, moment.proxies);
+  const routes = routesBefore(view, deployment, moment);
   if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
   if (step.action === 'STEP_WAIT') {
     const decision = decideWait(view, deployment, step, moment);
@@ -363,8 +363,8 @@ function decideOnRequests(
   const failed = watches.find(({ watch }) => watch.state === 'failed');
   if (failed !== undefined && failed.rivals.length > 0) {
     const problems = failed.rivals.map(({ problem }) => problem).join('; ');
+    const names = failed.rivals.map(({ name }) => name);
     const message = `the release cannot be judged, because requests fail and so does an unchanged service: ${problems}`;
-    const names = failed.rivals.map(({ condition }) => condition.name);
     return { type: 'fail', error: errorOf('timeout', message), progress, names, blamesUnchanged: true };
   }
   if (failed !== undefined) {

@@ -33,6 +33,7 @@ export {
 } from './verdicts/failed-releases.ts';
 export type { Watch } from './verdicts/request-watch.ts';
 export {
+  hasWorkedSince,
   newStackBaselines,
   stackChangeOf,
   storeStackBaselines,

@@ -1,12 +1,13 @@
 /** Judges a deploy by the requests to its stack's domains, if it has changed other services than a domain's own. It has no side effects. */
 import type { FailedRelease } from '../../../proto/gen/tallship/v1/FailedRelease.ts';
-import { isFinal, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import { updateWarning } from '../../../proto/model/services/convergence.ts';
 import { releaseWatchMsOf } from '../../../proto/model/services/release-watch.ts';
 import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
 import {
   findRecord,
+  hasWorkedSince,
   isSameEvidence,
   newStackBaselines,
   outgrowsRecord,
@@ -33,7 +34,7 @@ export interface DomainWatch {
   readonly warnings: readonly string[];
   readonly changed: readonly Service[];
   /** The unchanged services whose failure explains worse requests as well as the release does. */
-  readonly rivals: readonly Assessment[];
+  readonly rivals: readonly { readonly name: string; readonly problem: string }[];
   readonly record: RecordChange | undefined;
 }
 
@@ -102,12 +103,12 @@ export function watchDomains(
       });
     if (!watch) return [];
     const key = { serviceId: service.id, release: change.release };
-    const rivals = watch.state === 'failed' ? rivalCauses(view, deployment, change.changed, all) : [];
-    // This deploy's evidence then says nothing against the release.
+    const rivals = watch.state === 'failed' ? rivalCauses(view, deployment, service, change.changed) : [];
+    // If a rival explains the errors, withdraw the evidence that this deploy has stored.
     const withdrawal = failed !== undefined && failed.atMs >= createdAtMs ? key : undefined;
     return {
       watch,
-      rivals,
+      rivals: rivals.map((name) => ({ name, problem: problemOf(all, name) })),
       summary: summaryOf(watch, service, change.changed),
       warnings: warningsOf(watch, service, createdAtMs),
       changed: change.changed,
@@ -117,27 +118,22 @@ export function watchDomains(
 }
 
 /**
- * The unchanged services that have gone down during the deploy. The baseline has the errors of one that was down before. One that uses a
- * changed service does not count either, because the release may have brought it down.
+ * The unchanged services that worked when the baseline was taken, and are down or have had a task fail during the deploy. One that uses a
+ * changed service does not count, because the release may have brought it down.
  */
-function rivalCauses(
-  view: View,
-  deployment: Deployment,
-  changed: readonly Service[],
-  all: readonly Assessment[],
-): Assessment[] {
-  const { createdAtMs } = deployment;
+function rivalCauses(view: View, deployment: Deployment, front: Service, changed: readonly Service[]): string[] {
   const graph = graphOf(view, deployment.status.stack);
-  const wasUp = ({ status: { goodSinceMs, state, atMs } }: Task): boolean =>
-    goodSinceMs > 0 && goodSinceMs <= createdAtMs && (!isFinal(state) || atMs > createdAtMs);
-  return all.filter(({ condition, state }) => {
-    const service = condition.unchanged && state !== 'done' ? view.byName('SERVICE', condition.name) : undefined;
-    if (service === undefined) return false;
-    // A crash loop soon pushes these tasks out of the history.
-    const earlier = view.tasksOfService(service.id).filter((task) => task.createdAtMs <= createdAtMs);
-    const usesChanged = reachedBy(service.spec, graph).some(({ id }) => changed.some((one) => one.id === id));
-    return (earlier.length === 0 || earlier.some(wasUp)) && !usesChanged;
-  });
+  const isChanged = ({ id }: Service): boolean => changed.some((one) => one.id === id);
+  return (front.stackBaseline?.workingIds ?? [])
+    .flatMap((id) => view.get('SERVICE', id) ?? [])
+    .filter((one) => !isChanged(one) && !one.removing && !hasWorkedSince(view, one, deployment.createdAtMs))
+    .filter(({ spec }) => !reachedBy(spec, graph).some(isChanged))
+    .map(({ spec }) => spec.name);
+}
+
+function problemOf(all: readonly Assessment[], name: string): string {
+  const unwell = all.find(({ condition, state }) => condition.name === name && state !== 'done');
+  return unwell?.problem ?? `${name} has not worked throughout the deploy`;
 }
 
 function summaryOf(watch: Watch, { spec: { name } }: Service, changed: readonly Service[]): string {

@@ -7,7 +7,7 @@ import { measures, type Measure } from '../../../proto/model/health/request-meas
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { judge, raisesDoubt, type Sample } from '../../../proto/model/health/verdict.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import type { Deployment, Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -109,7 +109,11 @@ function ownReleaseOf(view: View, service: Service, nowMs: number): Release | un
   // A change that replaces no task, such as one of labels, resets the update's state and leaves the release as it is.
   if (baseline === undefined || !['UPDATE_COMPLETED', 'UPDATE_NONE'].includes(service.update.state)) return undefined;
   const { changed = [] } = { ...stackChangeOf(view, service, nowMs) };
-  const companions = changed.some(({ id }) => id === service.id) ? changed : [];
+  // The restarts of the same deploy do not count. A service that is updated afterwards does not restart this comparison.
+  const writer = writerOf(view, service);
+  const isCompanion = (one: Service): boolean =>
+    one.id === service.id || (writer !== undefined && writerOf(view, one)?.id === writer.id);
+  const companions = changed.some(({ id }) => id === service.id) ? changed.filter(isCompanion) : [];
   const startedAtMs = service.update.state === 'UPDATE_COMPLETED' ? service.update.startedAtMs : switchedAtMs;
   const countsFromMs = Math.max(startedAtMs, ...companions.map((one) => acceptedAtMsOf(view, one)));
   return { release: releaseOf(service.spec), changed: [service], baseline, switchedAtMs, countsFromMs };
@@ -122,11 +126,17 @@ function stackReleaseOf(view: View, service: Service, nowMs: number): Release | 
   return switchedAtMs <= nowMs ? { ...change, switchedAtMs, countsFromMs: switchedAtMs } : undefined;
 }
 
-/** When a service's release was accepted, and its restarts were over. Infinity if it has failed, which has an entry of its own, or is under way. */
-function acceptedAtMsOf(view: View, { spec, specVersion, update, createdAtMs }: Service): number {
-  const writer = view
+/** The deploy or rollback that has written a service's spec, if any has. */
+function writerOf(view: View, { spec, specVersion }: Service): Deployment | undefined {
+  return view
     .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
     .findLast((one) => isRelease(one) && specVersion > one.startVersion && specVersion <= one.version);
+}
+
+/** When a service's release was accepted, and its restarts were over. Infinity if it has failed, which has an entry of its own, or is under way. */
+function acceptedAtMsOf(view: View, service: Service): number {
+  const { update, createdAtMs } = service;
+  const writer = writerOf(view, service);
   if (writer !== undefined) return phaseOf(writer) === 'PHASE_SUCCEEDED' ? writer.updatedAtMs : Infinity;
   if (update.state !== 'UPDATE_COMPLETED' && update.state !== 'UPDATE_NONE') return Infinity;
   // Unlike a deploy, an update does not wait until the stack's domains work, so the service may still be starting.

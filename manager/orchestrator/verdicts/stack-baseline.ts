@@ -4,10 +4,11 @@
  */
 import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { StackBaseline } from '../../../proto/gen/tallship/v1/StackBaseline.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import { isWanted, type Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { pastMs, type RequestHistory } from '../../routes/index.ts';
+import { pastMs, recoveryMs, type RequestHistory } from '../../routes/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import type { Plan } from '../action.ts';
 import { isGood } from '../slot.ts';
@@ -49,6 +50,17 @@ function storedBaseline({ stackBaseline }: Service, nowMs: number): StackBaselin
   return stackBaseline && Math.abs(nowMs - stackBaseline.atMs) <= pastMs ? stackBaseline : undefined;
 }
 
+/** Whether all tasks of a service work, and none has failed since a time. A task on a node that is down keeps its last state. */
+export function hasWorkedSince(view: View, { id }: Service, sinceMs: number): boolean {
+  const tasks = view.tasksOfService(id);
+  const wanted = tasks.filter(isWanted);
+  return (
+    wanted.length > 0 &&
+    wanted.every((task) => isGood(task) && view.get('NODE', task.nodeId)?.status.state !== 'DOWN') &&
+    !tasks.some((task) => hasFailed(task) && task.status.atMs > sinceMs)
+  );
+}
+
 export interface ReleaseStart {
   readonly stack: string;
   readonly requests: RequestHistory;
@@ -72,6 +84,7 @@ export function newStackBaselines(view: View, start: ReleaseStart): StackBaselin
   if (services.length < 2 || fronts.length === 0) return new Map();
   const specs = services.map(({ spec }) => spec);
   const [serviceReleases, release] = [specs.map(namedReleaseOf), stackReleaseOf(specs)];
+  const workingIds = services.filter((one) => hasWorkedSince(view, one, nowMs - recoveryMs)).map(({ id }) => id);
   const keepsBaseline = (front: Service): boolean => {
     const stored = storedBaseline(front, nowMs);
     const hasChanged = stored !== undefined && serviceReleases.some((one) => !stored.serviceReleases.includes(one));
@@ -85,7 +98,7 @@ export function newStackBaselines(view: View, start: ReleaseStart): StackBaselin
     const outage = tasks.some(isGood) ? undefined : outageRequests(front.id, requests, nowMs);
     const counts = requestsOfPrevious({ ...front, previousSpec }, tasks, requests, nowMs, past);
     const baseline = { workingRoutes: [], answeredRoutes: [], ...counts, ...(outage && { outage }) };
-    return { baseline, serviceReleases, atMs: Math.floor(nowMs) };
+    return { baseline, serviceReleases, atMs: Math.floor(nowMs), workingIds };
   };
   return new Map(fronts.filter((one) => !keepsBaseline(one)).map((one) => [one.id, measure(one)]));
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { followRemedy, listEntries } from '../../remedies/follow-remedy.ts';
-import { site } from './compose.ts';
+import { on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 
 const nginx = site('nginx', {}, { depends_on: ['app'] });
@@ -26,8 +26,8 @@ interface Shop {
   readonly bootMs: Map<string, number>;
 }
 
-async function start(t: TestContext, file = shop('v1')): Promise<Shop> {
-  const cluster = await Installation.start(t);
+async function start(t: TestContext, file = shop('v1'), hostCount?: number): Promise<Shop> {
+  const cluster = await Installation.start(t, hostCount);
   const [answers, bootMs] = [new Map<string, Answer>(), new Map<string, number>()];
   const apps = new Map<string, { image: string; ageMs: number; atMs: number }>();
   for (const image of images)
@@ -244,6 +244,64 @@ test("a bad release is rolled back although its worker's queue has long been dow
   );
   assert.match(stdout + stderr, /shop_nginx serves its visitors worse/);
   assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('a retry of a good release is not rolled back while the database is still down', async (t) => {
+  const file = (image: string): object => shop(image, {}, { db: { image: 'db' } });
+  const { cluster, answers } = await start(t, file('v1'));
+  const downAtMs = cluster.clock.now() + 8000;
+  cluster.programs.set('db', { step: (run) => (cluster.clock.now() >= downAtMs ? run.exit(1) : undefined) });
+  answers.set('v2', (request) => (cluster.clock.now() >= downAtMs ? everyThird(500)(request) : 200));
+  for (let count = 0; count < 2; count += 1) await deploy(cluster, file('v2'), { ...rollsBack, code: 5 });
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('a service whose node has long been down does not keep a bad release from being rolled back', async (t) => {
+  const others = { nginx: { ...nginx, deploy: on('node1') } };
+  const file = (image: string): object =>
+    shop(image, { deploy: on('node1') }, { ...others, mail: { image: 'mail', deploy: on('node3') } });
+  const { cluster, answers } = await start(t, file('v1'), 3);
+  cluster.host(3).powerOff();
+  await cluster.wait(300_000);
+  answers.set('v2', everyThird(500));
+  const { stdout, stderr } = await cluster.type(
+    'tsctl stack deploy --no-resolve-image --rollback-on-failure -c - shop',
+    JSON.stringify(file('v2')),
+  );
+  assert.match(stdout + stderr, /shop_nginx serves its visitors worse/);
+  assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('a database that restarts once during the watch does not get a good release rolled back', async (t) => {
+  const file = (image: string): object => shop(image, {}, { db: { image: 'db' } });
+  const { cluster, answers } = await start(t, file('v1'));
+  const downAtMs = cluster.clock.now() + 8000;
+  const hasBeenDown = (): boolean => cluster.clock.now() >= downAtMs;
+  cluster.programs.set('db', { step: (run) => (hasBeenDown() && run.ageMs > 100_000 ? run.exit(1) : undefined) });
+  answers.set('v2', (request) => (hasBeenDown() ? everyThird(500)(request) : 200));
+  assert.match((await deploy(cluster, file('v2'), { ...rollsBack, code: 5 })).text, /unchanged service.*shop_db/);
+  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
+});
+
+test('the update of another service does not end the entry of a worse release', async (t) => {
+  const cluster = await Installation.start(t);
+  let count = 0;
+  cluster.programs.set('web2', {
+    respond: ({ ageMs }) => ({
+      status: cluster.isVisiting ? everyThird(500, 13_000)({ ageMs, count: (count += 1) }) : 200,
+      durationMs: 5,
+    }),
+  });
+  await cluster.deploy({ services: { web: site('web'), worker: { image: 'worker' } } });
+  cluster.visited.add('shop.test');
+  await cluster.wait(120_000);
+  await cluster.tsctl('service update --no-resolve-image --image web2 shop_web');
+  await cluster.wait(240_000);
+  await cluster.tsctl('service update --detach --no-resolve-image --image worker2 shop_worker');
+  for (let round = 0; round < 8; round += 1) {
+    assert.match(await cluster.tsctl('status', { code: 1 }), /release of services? shop_web.* is worse/);
+    await cluster.wait(10_000);
+  }
 });
 
 test('the wait for requests does not count toward `--timeout`', async (t) => {

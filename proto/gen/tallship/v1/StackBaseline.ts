@@ -17,6 +17,10 @@ export interface StackBaselineInput {
    */
   'serviceReleases'?: (string)[];
   'atMs'?: (number | string | Long);
+  /**
+   * The IDs of the services that worked then. The baseline has the errors that any other service causes.
+   */
+  'workingIds'?: (string)[];
 }
 
 /**
@@ -32,4 +36,8 @@ export interface StackBaseline {
    */
   'serviceReleases': (string)[];
   'atMs': (number);
+  /**
+   * The IDs of the services that worked then. The baseline has the errors that any other service causes.
+   */
+  'workingIds': (string)[];
 }
