@@ -72,6 +72,7 @@ export const riskKinds = {
   'node-certificate-expiring': 'A node has failed to renew its certificate.',
   'service-stopped':
     'A service is stopped while the rest of its stack runs, or was scaled to 0 after its deploy. It is a problem if another service fails without it.',
+  'domain-removed': "A stack's last deploy or rollback has removed a domain that had visitors, within the last day.",
   'deploy-stuck': 'A deploy, a rollback or an update makes no progress.',
   'node-drained': 'A node is up, but drained or paused.',
   'single-host': 'All replicas of a service run on one node, and `tsctl service rebalance` could spread them.',

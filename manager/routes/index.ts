@@ -21,7 +21,7 @@ export {
   type Proxies,
   type RouteCheck,
 } from './failures.ts';
-export { lostDomainsOfUpdates, lostDomainWarnings, type PastRequests } from './lost-domains.ts';
+export { lostDomainsOfUpdates, lostDomainWarnings, requestsOf, type PastRequests } from './lost-domains.ts';
 export { ingressOverview } from './overview.ts';
 export { isStandby, servedRoutes, standbyRoutes } from './served.ts';
 export { isOverdue, recoveryMs, startMsOf } from './start-time.ts';

@@ -3,6 +3,7 @@ import { listSome } from '../../proto/base/text/list-some.ts';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/routes/domain-name.ts';
 import { claimedRoutes, ownerOf, type ActiveRoute } from '../../proto/model/routes/routes.ts';
+import { routesOf } from '../../proto/model/stacks/stack-changes.ts';
 import type { View } from '../store/index.ts';
 import { pastMs, type RequestHistory } from './request-history.ts';
 
@@ -24,11 +25,10 @@ export function lostDomainWarnings(
   const kept = new Set(after.map(formatRoute));
   const isLost = (route: DomainRoute): boolean =>
     !kept.has(formatRoute(route)) && matchRoute(after, route.host, route.path) === undefined;
-  return [...Map.groupBy(before, ({ service }) => service)].flatMap(([{ id, spec }, routes]) => {
-    const lost = routes.filter(isLost);
+  return [...Map.groupBy(before, ({ service }) => service)].flatMap(([{ spec }, routes]) => {
+    const lost = routes.filter((route) => isLost(route) && (history.isLoading || requestsOf(history, route) > 0));
     if (lost.length === 0) return [];
-    const requests = history.buckets(id).reduce((sum, { counts }) => sum + counts.requests, 0);
-    if (requests === 0 && !history.isLoading) return [];
+    const requests = Math.max(...lost.map((route) => requestsOf(history, route)));
     // A path needs no mention beside the whole domain.
     const names = lost.filter(({ host, path }) => path === '' || matchRoute(lost, host, '') === undefined);
     const evidence = history.isLoading
@@ -37,6 +37,15 @@ export function lostDomainWarnings(
     const sites = listSome(names.map(formatRoute), routesShownMax);
     return `visitors of ${sites} lose their site, because no service will serve it; ${evidence}`;
   });
+}
+
+/** The requests that can have been for a route. Those from before the update that added it to its service cannot. */
+export function requestsOf(history: PastRequests, route: ActiveRoute): number {
+  const { id, previousSpec, update } = route.service;
+  const isNew =
+    previousSpec !== undefined && matchRoute(routesOf([previousSpec]), route.host, route.path) === undefined;
+  const sinceMs = isNew ? Math.max(update.startedAtMs, update.completedAtMs) : 0;
+  return history.buckets(id).reduce((sum, { atMs, counts }) => (atMs < sinceMs ? sum : sum + counts.requests), 0);
 }
 
 /** The same warnings for services that are updated or rolled back outside a deploy. A removed service has none. */

@@ -13,7 +13,14 @@ import { activeRoutes, claimedRoutes, domainOf, ownerOf } from '../../../proto/m
 import { isActive } from '../../../proto/model/services/task-status.ts';
 import { isFailedRollback, isRelease, isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { slowStartDeadline } from '../../orchestrator/index.ts';
-import { checkRoutes, isOverdue, startMsOf, type RouteCheck } from '../../routes/index.ts';
+import {
+  checkRoutes,
+  isOverdue,
+  requestsOf,
+  startMsOf,
+  type PastRequests,
+  type RouteCheck,
+} from '../../routes/index.ts';
 import { clusterVersion, mayUse, type View } from '../../store/index.ts';
 import { stoppedSince } from '../stored/stopped.ts';
 import type { Assessment } from '../waits/progress.ts';
@@ -37,7 +44,11 @@ export interface RouteDown {
  * The routes that work before the deployment changes anything. Undefined if the deployment has already recorded them, or the stack has no
  * routes to compare.
  */
-export function routesBefore(view: View, deployment: Deployment, proxies: LiveProxies): RouteNames | undefined {
+export function routesBefore(
+  view: View,
+  deployment: Deployment,
+  { proxies, requests }: { readonly proxies: LiveProxies; readonly requests?: PastRequests },
+): RouteNames | undefined {
   const { workingRoutes, recorded, startVersion, status } = deployment;
   if (workingRoutes !== undefined || recorded !== '' || clusterVersion(view) < 4) return undefined;
   const services = view
@@ -46,16 +57,18 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
   if (services.length === 0) return undefined;
   const earlier = routesBeforeFailure(view, deployment);
   if (changesNothing(deployment)) return earlier;
-  const { names = [], flawed = [], answered = [] } = earlier ?? {};
+  const { names = [], flawed = [], answered = [], visited = [] } = earlier ?? {};
   const live = proxies();
   const checks = services.flatMap((one) => checkRoutes(view, one, live));
   const working = checks.flatMap(({ route, works }) => (works ? route : []));
   const answering = checks.flatMap(({ route, isAnswered }) => (isAnswered ? route : []));
   const wasFlawless = (route: string): boolean => names.includes(route) && !flawed.includes(route);
+  const asked = activeRoutes(services).filter((route) => requests !== undefined && requestsOf(requests, route) > 0);
   return {
     names: [...new Set([...working, ...splitRoutes(view, deployment, services, working), ...names])],
     flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined || wasFlawless(route) ? [] : route)),
     answered: clusterVersion(view) >= 5 ? [...new Set([...answering, ...answered])] : [],
+    visited: clusterVersion(view) >= 7 ? [...new Set([...asked.map(formatRoute), ...visited])] : [],
   };
 }
 

@@ -5,6 +5,7 @@ import type { Probes } from '../remedies/index.ts';
 import type { RepositoryProbe } from '../repository-probe.ts';
 import { backupOnSameHost, backupPaused, backupUnprotected, backupUnreachable, noBackup } from './backups.ts';
 import { clockSkew } from './clocks.ts';
+import { domainRemoved } from './removed-domains.ts';
 import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
 import { dataLeftBehind } from './left-data.ts';
 import { nodeDrained, serviceStopped } from './left-off.ts';
@@ -38,6 +39,7 @@ export function createRiskChecks(facts: Facts, repositoryProbe: RepositoryProbe 
     membersShareHost,
     singleHost(facts),
     serviceStopped,
+    domainRemoved,
     nodeDrained,
   ];
 }

@@ -1,7 +1,7 @@
 /** A change that takes a visited domain away says which visitors lose their site. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Typed } from '../../remedies/follow-remedy.ts';
+import { listEntries, type Typed } from '../../remedies/follow-remedy.ts';
 import { site } from './compose.ts';
 import { Installation } from './installation.ts';
 
@@ -42,6 +42,25 @@ test('a deploy of the staging file warns once, in a dry run, in JSON and when it
   assert.deepEqual(lostIn(await deploy(cluster, staging)), []);
 });
 
+test('the status lists a lost domain and the targets are told, until it is back', async (t) => {
+  const cluster = await start(t, production);
+  const messages: string[] = [];
+  cluster.sites.set('chat.test', ({ body }) => {
+    const { event, kind } = JSON.parse(body) as Record<string, string>;
+    if (kind === 'domain-removed') messages.push(`${event}`);
+    return { status: 200 };
+  });
+  await cluster.tsctl('cluster notify set chat https://chat.test/hook');
+  await deploy(cluster, { web: at('staging.test') });
+  await cluster.wait(60_000);
+  assert.match(await cluster.tsctl('status'), /visitors of shop\.test have lost their site/);
+  // The service's earlier requests were not for the domain that this deploy removes.
+  assert.deepEqual(lostIn(await deploy(cluster, production)), []);
+  await cluster.wait(60_000);
+  assert.doesNotMatch(await cluster.tsctl('status'), /lost their site/);
+  assert.deepEqual(messages, ['started', 'ended']);
+});
+
 test('a plan warns of every way to lose a domain, and of no other change', async (t) => {
   const cluster = await start(t, { web: at('shop.test,www.shop.test'), db: { image: 'db' } });
   const both = ['shop.test, www.shop.test'];
@@ -67,6 +86,8 @@ test('a plan warns of every way to lose a domain, and of no other change', async
 test('a domain that only the probes have requested goes without a warning', async (t) => {
   const cluster = await start(t, { ...production, admin: at('admin.test') });
   assert.deepEqual(lostIn(await deploy(cluster, production, '--prune')), []);
+  await cluster.wait(15_000);
+  assert.ok((await listEntries(cluster)).every(({ kind }) => kind !== 'domain-removed'));
 });
 
 test('the fix of a failed deploy warns again, because the old version still serves the domain', async (t) => {

@@ -15,6 +15,10 @@ export interface RouteNamesInput {
    * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
    */
   'answered'?: (string)[];
+  /**
+   * The routes that may have had requests from visitors, which the proxies count by service.
+   */
+  'visited'?: (string)[];
 }
 
 export interface RouteNames {
@@ -30,4 +34,8 @@ export interface RouteNames {
    * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
    */
   'answered': (string)[];
+  /**
+   * The routes that may have had requests from visitors, which the proxies count by service.
+   */
+  'visited': (string)[];
 }
