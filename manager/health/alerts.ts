@@ -69,7 +69,7 @@ export class Alerts {
       nowMs,
       isOpen: this.list.has(id, nowMs) || isStored,
       isNeeded: this.#needed.has(id),
-      wasLongBroken: (object) => this.list.wasLongBroken(view, object, id, nowMs),
+      wereLongBroken: (objects) => this.list.wereLongBroken(view, objects, id, nowMs),
     };
   }
 

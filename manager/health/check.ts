@@ -160,8 +160,8 @@ export interface Context {
   readonly isOpen: boolean;
   /** Whether a listed problem needs the object that the subject's entry says is broken. */
   readonly isNeeded?: boolean;
-  /** Whether another entry says that an object broke long before the subject's fault began. */
-  readonly wasLongBroken?: (object: Need) => boolean;
+  /** Whether other entries say that some of the objects broke, and all of those long before the subject's fault began. */
+  readonly wereLongBroken?: (objects: readonly Need[]) => boolean;
 }
 
 /**

@@ -49,7 +49,7 @@ interface Entry {
   readonly sinceMs: number;
   /** Whether the fault has ever been an outage or a full disk. */
   readonly wasGrave: boolean;
-  /** When it became that, or else when it began. */
+  /** When the fault first became an outage or a full disk, or else when it began. */
   readonly worsenedAtMs: number;
   /** When each currently failing part of the subject, such as a route, began to fail. */
   readonly starts: ReadonlyMap<string, number>;
@@ -104,12 +104,14 @@ export class ProblemList {
     return Math.min(...causes.map((id) => this.dueAtMs(id, nowMs)));
   }
 
-  /** Whether an entry says that an object broke long before the fault with the ID `id` began. */
-  wasLongBroken(view: View, object: Need, id: string, nowMs: number): boolean {
+  /** Whether there are entries about the objects, and all of them are from long before the fault with the ID `id`. */
+  wereLongBroken(view: View, objects: readonly Need[], id: string, nowMs: number): boolean {
     const stored = view.get('PROBLEM', id);
     const storedMs = stored === undefined || this.hasLeft(stored, nowMs) ? nowMs : startMsOf(stored);
     const effect = this.#entries.get(id) ?? { sinceMs: storedMs };
-    return this.#entries.entries().some(([other, entry]) => brokenBy(other) === object && isLongBefore(entry, effect));
+    const wanted = new Set<Need | undefined>(objects);
+    const entries = objects.length === 0 ? [] : [...this.#entries].filter(([other]) => wanted.has(brokenBy(other)));
+    return entries.length > 0 && entries.every(([, entry]) => isLongBefore(entry, effect));
   }
 
   /** Whether a stored problem is off the list because this leader or an earlier one saw its fault end. */

@@ -52,13 +52,21 @@ export function drawEntries(open: readonly OpenProblem[], style: Style): string[
   });
 }
 
+/** These entries say that a release has gone wrong. Why it has is in the log of a consequence, unless the entry quotes one itself. */
+const releaseKinds = new Set(['deploy-failed', 'update-failed', 'release-worse']);
+
 /** A consequence is drawn in full only if it has a step of its own. The others need only the repair of their cause, or time. */
 function drawConsequence(entry: OpenProblem, root: OpenProblem, style: Style): string[] {
   const { command, remedy, wait } = entry;
   const hasStep = command !== root.command && wait === undefined && !isReadOnly(remedy?.kind ?? '');
   if (hasStep || style.all) return drawEntry(entry, style, root);
   const waiting = wait === undefined || wait === root.wait ? [] : indent(`wait: ${wait}`, style.width);
-  return [...drawTitle(entry, '', style), ...waiting];
+  const isUnexplained = releaseKinds.has(root.kind) && style.evidence?.has(root.id) !== true;
+  return [...drawTitle(entry, '', style), ...(isUnexplained ? drawLog(entry, style) : []), ...waiting];
+}
+
+function drawLog({ id }: OpenProblem, { evidence, width }: Style): string[] {
+  return (evidence?.get(id) ?? []).flatMap((line) => indent(`log: ${line}`, width));
 }
 
 function drawTitle({ severity, title }: OpenProblem, suffix: string, { paint, width }: Style): string[] {
@@ -73,16 +81,15 @@ function indent(text: string, width: number): string[] {
 
 /** Renders one entry. A consequence leaves out a command that its cause already suggests. */
 function drawEntry(entry: OpenProblem, style: Style, root?: OpenProblem): string[] {
-  const { width, evidence, suggestsItself } = style;
+  const { width, suggestsItself } = style;
   const { cause, command, wait, sinceMs } = entry;
   const indented = (text: string): string[] => indent(text, width);
   const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
   const next = command === root?.command || suggestsItself?.(entry) === true ? [] : [`  ${commandLine(command, wait)}`];
-  const log = (evidence?.get(entry.id) ?? []).flatMap((line) => indented(`log: ${line}`));
   return [
     ...drawTitle(entry, ` (${ago(sinceMs, style.nowMs)})`, style),
     ...indented(cause),
-    ...log,
+    ...drawLog(entry, style),
     ...waiting,
     ...next,
   ];

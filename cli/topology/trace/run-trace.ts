@@ -93,8 +93,11 @@ function findHostSource(topology: Topology, workloads: Workloads, reference: str
   const host = findHost(topology, reference);
   if (host !== undefined) return hostEndpoint(host.name);
   const service = workloads.services.find(({ spec }) => spec.name === reference);
-  const silent = topology.hosts.filter((each) => observationOf(each) === undefined).map(({ name }) => name);
-  const unseen = silent.length === 0 ? '' : ` (${silent.join(', ')} did not answer)`;
+  const silent = topology.hosts.flatMap(({ name, seen }) => ('error' in seen ? { name, ...seen } : []));
+  const [first] = silent;
+  if (first !== undefined && silent.length === topology.hosts.length)
+    throw new AppError('notFound', `the containers of no node can be listed; ${first.name}: ${first.error}`);
+  const unseen = first === undefined ? '' : ` (${silent.map(({ name }) => name).join(', ')} did not answer)`;
   const names = [
     ...workloads.services.map(({ spec }) => spec.name),
     ...containerNames(topology),

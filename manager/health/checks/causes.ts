@@ -8,14 +8,12 @@ import { hasFailed, isServing } from '../../../proto/model/services/task-status.
 import { runsProxy } from '../../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../../proto/model/routes/ingress-settings.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
-import { isRollback, isUndone } from '../../../proto/model/stacks/deployment.ts';
-import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { isUndone } from '../../../proto/model/stacks/deployment.ts';
 import { lastRelease } from '../../deployments/index.ts';
 import { partsForTask, type ChangeEvent, type View } from '../../store/index.ts';
 import { isFailing, sinceMsOf } from '../alert-history.ts';
-import { endWithAdvice, flapMs, need, type Check, type Context, type Description, type Need } from '../check.ts';
+import { endWithAdvice, need, type Check, type Context, type Description, type Need } from '../check.ts';
 import type { Facts } from '../facts/index.ts';
-import { soonMs } from '../needs.ts';
 import { silentServersOf } from '../network/dns-servers.ts';
 import { withDependencyLogs } from '../remedies/dependency-logs.ts';
 import { withRecentRelease } from '../remedies/recent-release.ts';
@@ -29,6 +27,7 @@ import {
   type Dependencies,
   type Dependency,
 } from './dependencies.ts';
+import { failedReleases, recentFailedReleases, rejectedByDomains } from './failed-releases.ts';
 import { isNewTask } from './failed-requests.ts';
 import { isCrashing } from './services.ts';
 
@@ -74,7 +73,7 @@ function explainFault(
   facts: Facts,
   service: Service,
   own: Description,
-  { sinceMs, nowMs, wasLongBroken = () => false }: Context & { readonly sinceMs: number },
+  { sinceMs, nowMs, wereLongBroken = () => false }: Context & { readonly sinceMs: number },
 ): Description {
   const { id } = service;
   const nodeIds = nodesOfFault(view, service, own, nowMs);
@@ -87,20 +86,11 @@ function explainFault(
       ? findDependencies(view, service, facts.traffic, sinceMs - usedMs, own.suspectTaskIds ?? [])
       : { used: [], all: [] };
   // A service further away may be optional. It explains nothing if the site has worked beside its outage for long.
-  const used = chain.filter(
-    (one) => one.client.id === id || explain(view, one, nowMs)?.needs.some(wasLongBroken) !== true,
-  );
+  const used = chain.filter((one) => one.client.id === id || !wereLongBroken(explain(view, one, nowMs)?.needs ?? []));
   // Other services and full disks can explain only a failure of the application itself.
   const description = isOfApplication ? withDependencies(view, service, stated, { used, all }, nowMs) : stated;
-  const isRecent = ({ spec, update }: Service): boolean => {
-    const atMs =
-      update.state === 'UPDATE_PAUSED' ? update.startedAtMs : lastRelease(view, stackOf(spec) ?? '')?.updatedAtMs;
-    return (atMs ?? 0) >= sinceMs - soonMs;
-  };
-  const rejected = isOfApplication ? rejectedByVisitors(view, service) : [];
-  const releases = [service, ...[...all, ...rejected].filter(isRecent)].flatMap((one) =>
-    failedReleases(view, one, sinceMs),
-  );
+  const suspects = isOfApplication ? [...all, ...rejectedByDomains(view, service)] : all;
+  const releases = [...failedReleases(view, service, sinceMs), ...recentFailedReleases(view, suspects, sinceMs)];
   const ofDns = silentServersOf(view, facts, id, nowMs);
   const ofLinks = needsOfLinks(view, facts, {
     service,
@@ -122,13 +112,6 @@ function explainFault(
     used.some((one) => explain(view, one, nowMs) !== undefined);
   const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
   return { ...withDependencyLogs(view, service, advised), needs };
-}
-
-/** The services that the stack's last deploy has changed, if a domain's requests have failed it. A site need not call them to suffer. */
-function rejectedByVisitors(view: View, service: Service): Service[] {
-  const last = service.failedReleases && lastRelease(view, stackOf(service.spec) ?? '');
-  if (last?.status.error?.fault?.kind !== 'requests-failed') return [];
-  return last.blamedServices.flatMap((name) => view.byName('SERVICE', name) ?? []);
 }
 
 /** The nodes on which something fails explain that only if each of them is down, or has broken a part that it needs. */
@@ -267,23 +250,4 @@ function withDoubtedUpdate(view: View, service: Service, description: Descriptio
   const detail = describeEvidence(updateDoubt);
   const cause = endWithAdvice(description.cause, `the running update is the likely cause: ${detail}`);
   return withStep({ ...description, cause }, { kind: 'requests-failed', params: { detail } }, { view, service });
-}
-
-/**
- * The update, deploy or rollback which gave the service its current spec, if it has failed. A deploy does not explain a fault that has begun
- * since the service returned to its previous spec.
- */
-function failedReleases(view: View, { id, spec, specVersion, update }: Service, sinceMs: number): Need[] {
-  const stack = stackOf(spec) ?? '';
-  const last = lastRelease(view, stack);
-  const wasBack = update.state === 'ROLLBACK_COMPLETED' && sinceMs > update.completedAtMs + flapMs;
-  const isWritten =
-    last !== undefined &&
-    specVersion > last.startVersion &&
-    specVersion <= last.version &&
-    (!wasBack || isRollback(last));
-  return [
-    ...(isWritten && last.status.state === 'DEPLOYMENT_FAILED' ? [need('release', stack)] : []),
-    ...(update.state === 'UPDATE_PAUSED' ? [need('update', id)] : []),
-  ];
 }

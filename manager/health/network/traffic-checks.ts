@@ -16,6 +16,7 @@ import {
   type Remedy,
   type Verdict,
 } from '../check.ts';
+import { recentFailedReleases } from '../checks/failed-releases.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { startRemedy } from '../remedies/start-advice.ts';
 import { silentServersOf } from './dns-servers.ts';
@@ -106,15 +107,17 @@ function trafficCheck({ traffic, verdicts }: Facts, what: 'connections' | 'looku
 
 /**
  * Says that waiting is enough once the failures are old, or if their destination has become ready since. While the destination does not
- * run, the failures have only paused.
+ * run, the failures have only paused. A failed release of either end may have brought a wrong name or port.
  */
 function failing(
   view: View,
   { source, target, streak }: Omit<Ends, 'client'> & { streak: FailureStreak },
-  description: Description,
+  own: Description,
   { nowMs }: Context,
 ): Verdict {
-  const { quietAtMs, endsAtMs } = streak;
+  const { sinceMs, quietAtMs, endsAtMs } = streak;
+  const releases = recentFailedReleases(view, target === undefined ? [source] : [source, target], sinceMs);
+  const description = releases.length === 0 ? own : { ...own, needs: [...(own.needs ?? []), ...releases] };
   if (nowMs < quietAtMs) {
     const isBack = target !== undefined && hasRecovered(view, target, streak);
     const back = isBack && {

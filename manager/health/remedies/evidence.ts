@@ -70,5 +70,8 @@ export function evidenceOfDeployment(fault: Fault, view: View, deployment: Deplo
   const hasNoLog = view.tasksOfService(id).some((task) => isActive(task) && task.status.containerId === '');
   // A task that was only late, as when it waited for a node, has logged nothing about that. `stack wait` repeats the deploy's report.
   if (!hasNoLog && taskId === '' && fault.kind === 'not-converged') return { remedy: suggest('stack wait', stack) };
+  // A service that the deployment has left alone, such as the project's nginx, only passes on the errors of another one.
+  if (!hasNoLog && taskId === '' && service.specVersion <= deployment.startVersion)
+    return { remedy: suggest('stack logs', '--tail', '50', '-p', stack) };
   return { remedy: (hasNoLog ? tasksRemedy : logsRemedy)(spec.name), ...logSource };
 }

@@ -1,6 +1,6 @@
 /** The way back for a fault that began soon after a release, which makes that release a suspect without proving it to be the cause. */
 import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import { isJob, type Service } from '../../../proto/model/index.ts';
 import { crashesSinceRelease, isSoonAfterRelease } from '../../../proto/model/services/release-crashes.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -58,6 +58,8 @@ function wayBackOf(view: View, service: Service, sinceMs: number): Advice | unde
   // A restart is an update too, but keeps the release.
   const isNew = previousSpec !== undefined && releaseOf(previousSpec) !== releaseOf(spec);
   const [way] = isNew ? ofCompletedUpdate(view, service) : [];
+  // The previous version of a job does not undo what this one has done.
+  if (isJob(spec.mode) && way?.remedy.kind === 'service rollback') return undefined;
   // Only the log remains if no way back is safe.
   return way?.remedy.kind === 'service logs' ? undefined : way;
 }

@@ -7,8 +7,8 @@ export interface Run extends Instance {
   readonly ageMs: number;
   readonly log: (line: string) => void;
   exit(code: number, line?: string): void;
-  /** Opens a connection to a running task of a service, which accepts it. */
-  connect(serviceName: string): void;
+  /** Opens a connection to a running task of a service, which accepts it by default. */
+  connect(serviceName: string, outcome?: 'answered' | 'refused'): void;
 }
 
 export interface Program {
@@ -85,9 +85,9 @@ export class Programs extends Applications {
       if (line !== undefined) log(line);
       instance.host.containers.exit(instance.container.id, code);
     };
-    const connect = (serviceName: string): void => {
+    const connect: Run['connect'] = (serviceName, outcome = 'answered') => {
       const to = this.running().find(({ task }) => task.serviceName === serviceName);
-      if (to !== undefined) this.connections.push({ from: instance, to, outcome: 'answered' });
+      if (to !== undefined) this.connections.push({ from: instance, to, outcome });
     };
     return { ...instance, ageMs: atMs - instance.startedAtMs, log, exit, connect };
   }

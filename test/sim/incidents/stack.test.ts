@@ -201,3 +201,34 @@ test('two sites that call each other and both fail are one incident', async (t) 
   const problems = (await listEntries(cluster)).filter(({ severity }) => severity !== 'risk');
   assert.deepEqual([problems.length, problems.filter(({ causedBy }) => causedBy === undefined).length], [2, 1]);
 });
+
+test("a deploy that takes the site down is one entry, which quotes the API's new error", async (t) => {
+  const { cluster, state, roots } = await start(t);
+  cluster.programs.set('migrate', {
+    step: (run) => ((state.error = 'ERROR: column "price" does not exist'), run.exit(0)),
+  });
+  cluster.programs.set('web', {
+    respond: (run) => (run.connect('shop_api'), { status: state.error === '' ? 200 : 500, durationMs: 20 }),
+  });
+  const migrate = { image: 'migrate', deploy: { mode: 'replicated-job' } };
+  await cluster.deploy({ services: { web: site('web'), api: { image: 'api' }, migrate } }, { code: 1 });
+  await cluster.wait(30_000);
+  assert.deepEqual(await roots(), ['deploy-failed shop']);
+  const text = await cluster.tsctl('status', { code: 1 });
+  assert.match(text, /Because of that:[^]*log: shop_api \| ERROR: column "price" does not exist/);
+  assert.doesNotMatch(text, /service rollback|service logs/);
+});
+
+test('refused connections, as to a wrong port, stand under the deploy that has brought them', async (t) => {
+  const { cluster, roots, status } = await start(t, { isDeclared: true });
+  cluster.programs.set('web2', {
+    respond: (run) => (run.connect('shop_api', 'refused'), { status: 502, durationMs: 5 }),
+  });
+  await cluster.deploy(
+    { services: { web: site('web2', {}, { depends_on: ['api'] }), api: { image: 'api' } } },
+    { code: 1 },
+  );
+  await cluster.wait(120_000);
+  assert.match(await status(), /cannot connect to shop_api/);
+  assert.deepEqual(await roots(), ['deploy-failed shop']);
+});
