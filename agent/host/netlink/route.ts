@@ -43,6 +43,8 @@ export interface RoutingRule {
   readonly table: number;
   /** The only source address to which the rule applies. */
   readonly from?: string;
+  /** The only destination subnet to which the rule applies. */
+  readonly to?: string;
   /** Set if the table's default route does not count, as with `suppress_prefixlength 0`. */
   readonly skipsDefault?: boolean;
 }
@@ -52,7 +54,7 @@ const routeMessage = { create: 24, remove: 25, get: 26 };
 const ruleMessage = { create: 32, remove: 33, get: 34 };
 const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, metrics: 8, table: 15 };
 const mtuMetric = 2;
-const ruleAttribute = { source: 2, priority: 6, mark: 10, suppressedLength: 14, table: 15, mask: 16 };
+const ruleAttribute = { destination: 1, source: 2, priority: 6, mark: 10, suppressedLength: 14, table: 15, mask: 16 };
 const staticProtocol = 4;
 const unicast = 1;
 const linkScope = 253;
@@ -146,7 +148,9 @@ export async function sourceAddressFor(netlink: Netlink, destination: string): P
 }
 
 function ruleRequest(type: number, flags: number, verb: string, rule: RoutingRule): KernelRequest {
+  const [to, toLength = 0] = rule.to?.split('/') ?? [];
   const attributes: Attribute[] = [
+    ...(to === undefined ? [] : [{ type: ruleAttribute.destination, value: addressBytes(to) }]),
     { type: ruleAttribute.priority, value: u32(rule.priority) },
     { type: ruleAttribute.mark, value: u32(rule.mark) },
     { type: ruleAttribute.mask, value: u32(rule.mask) },
@@ -157,6 +161,7 @@ function ruleRequest(type: number, flags: number, verb: string, rule: RoutingRul
   const fixed = Buffer.alloc(12);
   const lookUpTable = 1;
   fixed.writeUInt8(familyNumber[rule.family], 0);
+  fixed.writeUInt8(Number(toLength), 1);
   if (rule.from !== undefined) fixed.writeUInt8(8 * addressBytes(rule.from).length, 2);
   fixed.writeUInt8(lookUpTable, 7);
   return {
@@ -180,6 +185,7 @@ export const ruleDump = { type: ruleMessage.get, body: Buffer.alloc(12) };
 export function parseRule({ body }: Message): RoutingRule {
   const attributes = decodeAttributes(body.subarray(12));
   const from = readAddress(attributes.get(ruleAttribute.source));
+  const to = readAddress(attributes.get(ruleAttribute.destination));
   const suppressed = attributes.get(ruleAttribute.suppressedLength);
   return {
     family: body.readUInt8(0) === familyNumber.ipv6 ? 'ipv6' : 'ipv4',
@@ -188,6 +194,7 @@ export function parseRule({ body }: Message): RoutingRule {
     mask: readU32(attributes.get(ruleAttribute.mask)),
     table: readU32(attributes.get(ruleAttribute.table)) || body.readUInt8(4),
     ...(from !== '' && { from }),
+    ...(to !== '' && { to: `${to}/${body.readUInt8(1)}` }),
     ...(suppressed !== undefined && readU32(suppressed) === 0 && { skipsDefault: true }),
   };
 }

@@ -32,6 +32,11 @@ async function answersBothWays(number: number): Promise<void> {
   assert.equal(await ask(lab.client, onLan(number).ipv6, 80), 'hub fd77:9::2');
   assert.equal(await ask(lab.client, '10.77.1.2', 8000 + number), 'hub 10.77.9.2');
   assert.equal(await ask(lab.client, 'fd77:1::2', 8000 + number), 'hub fd77:9::2');
+  // The router is a client on the LAN itself.
+  for (const prefix of ['10.77.1.', 'fd77:1::']) {
+    assert.equal(await ask(lab.router, `${prefix}${number}`, 80), `hub ${prefix}1`);
+    assert.equal(await ask(lab.router, `${prefix}2`, 8000 + number), `hub ${prefix}1`);
+  }
 }
 
 before(async () => {
@@ -50,6 +55,7 @@ before(async () => {
     ipv6: true,
   });
   await lab.serve(lab.client, 80, 'outside');
+  await lab.serve(lab.router, 80, 'router');
 });
 
 after(() => lab.stop());
@@ -63,13 +69,14 @@ for (const [number, priority, way, source] of [
     // Neighbour discovery waits until the link-local addresses are known to be unique.
     await eventually(() => answersBothWays(number));
     assert.equal(await ask(path, '10.77.9.2', 80), `outside ${source}`);
+    assert.equal(await ask(path, '10.77.1.1', 80), `router 10.77.1.${number}`);
   });
 
 test('the rules come and go with the macvlan network, and are repaired', async () => {
   const path = await start(62);
   const rules = (): Promise<string> => sh(path, 'ip -4 rule; ip -6 rule');
   const without = await rules();
-  assert.doesNotMatch(without, /^3270/m);
+  assert.doesNotMatch(without, /^32(699|70)/m);
   await host().call('connect', 'c62', onLan(62));
   await eventually(() => answersBothWays(62));
   assert.equal(await ask(await start(63), '10.1.0.62', 80), 'hub 10.1.0.63');
