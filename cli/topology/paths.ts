@@ -39,7 +39,9 @@ export function pathProblem(topology: Topology, path: HostPath): string | undefi
   }
   if (state === 'lossy') return `${describeLoss(path)} to ${to} ${over}`;
   if (blackHole !== 'unrepaired') return undefined;
-  return `MTU black hole: packets above ${mtu} bytes do not reach ${to} ${over}, and the path MTU could not be lowered; allow ICMP on the loopback interface, or lower the host's MTU`;
+  // The host's firewall does not apply in WireGuard's namespace, but a kernel may refuse a path MTU below 1280.
+  const firewall = encrypted ? '' : 'allow ICMP on the loopback interface, or ';
+  return `MTU black hole: packets above ${mtu} bytes do not reach ${to} ${over}, and the path MTU could not be lowered; ${firewall}lower the host's MTU`;
 }
 
 export function describeDetour({ hosts }: Topology, { detourNodeId }: PathHealth): string | undefined {

@@ -7,6 +7,7 @@ import type { VxlanSource, VxlanTarget } from '../../host/index.ts';
 import { encryptsAll, ingressVni, vxlanPortOf } from '../namespaces/host-plan.ts';
 import type { NetworkModel } from '../model.ts';
 import type { PeerPath } from './path-meter.ts';
+import { unfragmentedMtu } from '../wireguard/addressing.ts';
 import type { TunnelState } from '../wireguard/plan.ts';
 import type { WireguardReconciler } from '../wireguard/reconciler.ts';
 
@@ -53,7 +54,9 @@ export class PeerPaths implements Disposable {
         const address = inside.get(peer.nodeId);
         return [
           ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, interfaceMtu)]),
-          ...(tunnel === undefined || address === undefined ? [] : [this.#encryptedPath(peer, tunnel, address)]),
+          ...(tunnel === undefined || address === undefined
+            ? []
+            : [this.#encryptedPath(peer, source, tunnel, address)]),
         ];
       });
   }
@@ -94,15 +97,21 @@ export class PeerPaths implements Disposable {
     };
   }
 
-  #encryptedPath({ nodeId, network }: NodeAddress, tunnel: EncryptedTunnel, address: string): PeerPath {
+  #encryptedPath(peer: NodeAddress, source: VxlanSource, tunnel: EncryptedTunnel, address: string): PeerPath {
+    const { nodeId, network, dataPathMtu = Infinity } = peer;
     const { namespace, tunnelAddress, mtu: interfaceMtu } = tunnel;
+    const isTooSmall = unfragmentedMtu(dataPathMtu, network.vtepAddress) < interfaceMtu;
     return {
-      key: [nodeId, network.vtepAddress, address, tunnelAddress, interfaceMtu].join(),
+      key: [nodeId, network.vtepAddress, address, tunnelAddress, interfaceMtu, dataPathMtu].join(),
       nodeId,
       vtep: network.vtepAddress,
       encrypted: true,
       interfaceMtu,
-      send: (burst) => this.#echoes?.probe.send(address, burst) ?? sendEchoes(address, { ...burst, namespace }),
+      send: (burst) => {
+        // WireGuard's packets reach such a peer only in fragments, and a switch on the way reports no MTU. Each probe of a size renews this.
+        if (isTooSmall && burst.bytes !== undefined) notePathMtu(source.vtep, network.vtepAddress, dataPathMtu);
+        return this.#echoes?.probe.send(address, burst) ?? sendEchoes(address, { ...burst, namespace });
+      },
       kernelMtu: () => pathMtu(address, namespace),
       lowerKernelMtu: (mtu) => notePathMtu(tunnelAddress, address, mtu, namespace),
     };

@@ -136,6 +136,13 @@ test('a host that is too small for IPv6 in a tunnel does not take it from the ne
   await sharesMtu(1280);
 });
 
+test('nor does it need a router that reports its MTU, as on one switch with the others', { skip }, async () => {
+  await sh(lab.router, 'ip link set h2 mtu 1500');
+  for (const { namespace } of lab.hosts) await sh(namespace, 'ip route flush cache');
+  await eventually(async () => assert.equal(pathMtu('10.77.2.2', host(1).namespace), 1300), 30_000);
+  await sharesMtu(1280);
+});
+
 test('the MTU rises with that of the smallest host', async () => {
   await announce([1500, 1500]);
   // The kernel would remember the router's smaller MTU for ten minutes.

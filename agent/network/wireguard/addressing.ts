@@ -19,9 +19,14 @@ export const isTunnelAddress = (address: string): boolean => address.startsWith(
 const mtuMin = 1330;
 
 /**
- * The MTU of the WireGuard interface. It leaves room for the headers and for 15 bytes of padding, because wireguard-go cannot read the MTU
- * of an interface in another namespace.
+ * The largest packet that WireGuard carries without fragments. It leaves room for the headers and for 15 bytes of padding, because
+ * wireguard-go cannot read the MTU of an interface in another namespace.
  */
+export function unfragmentedMtu(underlayMtu: number, vtep: string): number {
+  return underlayMtu - (vtep.includes(':') ? 100 : 80);
+}
+
+/** The MTU of the WireGuard interface. */
 export function wireguardMtu(underlayMtu: number, vtep: string): number {
-  return Math.max(mtuMin, underlayMtu - (vtep.includes(':') ? 100 : 80));
+  return Math.max(mtuMin, unfragmentedMtu(underlayMtu, vtep));
 }
