@@ -218,7 +218,12 @@ export interface Holder {
 }
 
 /** Plans the backup of images and project files. Each digest is read from one node, and as few nodes as possible are used. */
-export function planContent(view: View, digests: readonly string[], holders: readonly Holder[]): BackupItem[] {
+export function planContent(
+  view: View,
+  digests: readonly string[],
+  holders: readonly Holder[],
+  stack?: string,
+): BackupItem[] {
   const left = new Set(digests);
   const kind = 'BACKUP_CONTENT';
   const items = holders
@@ -227,9 +232,9 @@ export function planContent(view: View, digests: readonly string[], holders: rea
     .filter((holder) => holder.digests.length > 0)
     .map((holder, at) => backupItem({ ...holder, kind, name: `images and files${at === 0 ? '' : ` #${at + 1}`}` }));
   if (left.size === 0) return items;
-  const users = view
-    .list('SERVICE')
-    .filter(({ spec, removing }) => !removing && contentOf(spec.task.container).some((digest) => left.has(digest)));
+  const users = (stack === undefined ? view.list('SERVICE') : view.lookup('SERVICE', 'stack', stack)).filter(
+    ({ spec, removing }) => !removing && contentOf(spec.task.container).some((digest) => left.has(digest)),
+  );
   const outcome =
     users.length > 0
       ? {

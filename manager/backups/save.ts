@@ -46,7 +46,7 @@ export async function saveItems(
   // Look for needed images and files again, because a concurrent deploy may have added some that the saved state refers to.
   const digests = [...new Set([...before, ...neededContent(store.view(), stack)])];
   if (digests.length > before.length) holders = await prepare(digests);
-  const content = planContent(store.view(), digests, holders).map((item) => ({ item, freezeTimeoutMs: 0 }));
+  const content = planContent(store.view(), digests, holders, stack).map((item) => ({ item, freezeTimeoutMs: 0 }));
   const requests = [...planData(store.view(), stack), ...content];
   const isOpen = ({ item }: CaptureRequest): boolean => item.error === '' && item.skipped === '';
   const items = requests.filter((request) => !isOpen(request)).map(({ item }) => item);
