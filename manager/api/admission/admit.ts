@@ -4,7 +4,7 @@ import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
 import { strandingConstraint } from '../../../proto/model/services/constraint.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
-import type { AppError } from '../../../proto/rpc/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import { allocationProblems, blockingProblems } from '../../allocator/index.ts';
 import { rejectedReleaseWarnings } from '../../orchestrator/index.ts';
 import { checkPasswords, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
@@ -52,8 +52,9 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
   const { origin, before, changes, specs } = request;
   const labels = checkChangedLabels(before, changes);
   const left = leftBehind(before, specs, request.removal);
+  const leftErrors = left.errors.map((message) => new AppError('invalid', message, undefined, left.mentions));
   // A deploy lists all its problems at once. Any other request ends at the first error of `plan`, which may be a mere effect of these.
-  if (origin !== 'deploy') refuseAll([...labels.errors, ...left.errors].map(invalid));
+  if (origin !== 'deploy') refuseAll([...labels.errors.map(invalid), ...leftErrors]);
   const outcome = plan();
   const { after, written } = outcome;
   const passwords = checkPasswords(before, after, specs);
@@ -69,7 +70,6 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
     ...capacity.errors,
     ...findDuplicateRoutes(before, written),
     ...effects.errors,
-    ...left.errors,
   ];
   const warnings = [
     ...labels.warnings,
@@ -85,7 +85,7 @@ export function admit<T extends Outcome>(request: Request, plan: () => T): Verdi
     // A deploy's plan shows the effects on routes in lines of its own.
     ...(origin === 'deploy' ? [] : effects.warnings),
   ];
-  return { outcome, errors: [...outcome.errors, ...problems.map(invalid)], warnings };
+  return { outcome, errors: [...outcome.errors, ...problems.map(invalid), ...leftErrors], warnings };
 }
 
 /**

@@ -103,9 +103,8 @@ function withoutContent({ network, secret, config }: ObjectInput): ObjectInput {
  * Conceals names in status and error messages, which may mention another stack's object that this one waits for. Specs stay unchanged,
  * because clients send them back.
  */
-function withConcealedMessages(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput {
-  const { node, service, task, network } = object;
-  if (node) return { node: { ...node, status: conceal(view, scope, node.status ?? {}) } };
+export function withConcealedMessages(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput {
+  const { service, task, network } = object;
   if (service) {
     const { update = {}, autoscale, unallocated } = service;
     const messages = { update, ...(autoscale && { autoscale }), ...(unallocated && { unallocated }) };

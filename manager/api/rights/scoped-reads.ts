@@ -93,15 +93,14 @@ export const scopedReads: Rules = {
         visibleOf(entries)
           .map(({ causedBy, ...entry }) => ({ ...entry, ...(causedBy && rootIds.has(causedBy) && { causedBy }) }))
           .map((entry) => withAllowedAdvice(view, scope, entry));
-      return conceal(view, scope, {
+      const entries = conceal(view, scope, {
         problems: narrow(list.problems),
         risks: narrow(list.risks),
         acknowledged: narrow(list.acknowledged),
         pending: narrow(list.pending),
         unchecked: list.unchecked ?? [],
-        gap: list.gap ?? '',
-        notes: isForAll ? notesOf(view, scope) : (list.notes ?? []),
       });
+      return { ...entries, gap: list.gap ?? '', notes: isForAll ? notesOf(view, scope) : (list.notes ?? []) };
     },
   },
 };

@@ -33,18 +33,26 @@ export const volumeReads: Rules['Control'] = {
   },
 };
 
+/** The names of the services that use a volume, or have used it. The texts about its copies list them. */
+export function userNamesOf(view: View, source: string): string[] {
+  return view.get('VOLUME', source)?.claims.map(({ service }) => service) ?? [];
+}
+
+/** Whether a service that uses a volume is visible. A removed service is judged by the claim that it has left. */
+export function isUserVisible(view: View, scope: CredentialScope, name: string, source: string): boolean {
+  const service = view.byName('SERVICE', name);
+  if (service !== undefined) return isObjectVisible(view, scope, 'SERVICE', service);
+  const claim = view.get('VOLUME', source)?.claims.find((one) => one.service === name);
+  return hasStack(scope, claim && (claim.stack ?? stackOfOlderClaim(claim, stacksOfVolume(view, source))));
+}
+
 export function withVisibleUsers(
   view: View,
   scope: CredentialScope,
   { stack, ...copy }: VolumeCopyInput,
 ): VolumeCopyInput {
   const { source = '', services = [], images = {}, heldByImport, protection, leftover, problem } = copy;
-  const isVisible = (name: string): boolean => {
-    const service = view.byName('SERVICE', name);
-    if (service !== undefined) return isObjectVisible(view, scope, 'SERVICE', service);
-    const claim = view.get('VOLUME', source)?.claims.find((one) => one.service === name);
-    return hasStack(scope, claim && (claim.stack ?? stackOfOlderClaim(claim, stacksOfVolume(view, source))));
-  };
+  const isVisible = (name: string): boolean => isUserVisible(view, scope, name, source);
   return {
     ...copy,
     ...(stack !== undefined && hasStack(scope, stack) && { stack }),
@@ -53,6 +61,6 @@ export function withVisibleUsers(
     ...(heldByImport && { heldByImport: { names: heldByImport.names?.filter(isVisible) ?? [] } }),
     ...(protection && { protection: conceal(view, scope, protection) }),
     ...(problem !== undefined && { problem: conceal(view, scope, problem) }),
-    ...(leftover && { leftover: conceal(view, scope, leftover) }),
+    ...(leftover && { leftover: conceal(view, scope, leftover, userNamesOf(view, source)) }),
   };
 }

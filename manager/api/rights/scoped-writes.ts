@@ -3,9 +3,11 @@ import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { hasStack } from '../../../proto/model/rights/rights.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
+import { dataOf } from '../../volumes/inventory/data-inventory.ts';
 import { conceal, concealText } from './conceal.ts';
 import type { RuleCall, Rules } from './rule.ts';
-import { withVisibleUsers } from './scoped-volumes.ts';
+import { withConcealedMessages } from './scoped-objects.ts';
+import { isUserVisible, userNamesOf, withVisibleUsers } from './scoped-volumes.ts';
 import { storedSubmission } from './write-checks.ts';
 
 /**
@@ -15,10 +17,14 @@ import { storedSubmission } from './write-checks.ts';
 export const scopedWrites: Rules = {
   Control: {
     async Change(request, call) {
-      const view = call.store.view();
       const specs = request.changes.flatMap(({ object }) => object.service?.spec ?? []);
-      const response = await concealingErrors(call, request, specs);
-      return { ...response, warnings: conceal(view, call.credential.scope, response.warnings ?? []) };
+      const [before, { scope }] = [call.store.view(), call.credential];
+      const { objects = [], warnings = [] } = await concealingErrors(call, request, specs);
+      const after = call.store.view();
+      const services = objects.flatMap(({ service }) => after.get('SERVICE', service?.id ?? '') ?? []);
+      const users = services.flatMap((one) => dataOf(one, after)).flatMap(({ source }) => userNamesOf(after, source));
+      const shown = objects.map((object) => withConcealedMessages(before, scope, object));
+      return { objects: shown, warnings: conceal(before, scope, warnings, users) };
     },
     async SubmitDeployment(request, call) {
       const view = call.store.view();
@@ -33,8 +39,16 @@ export const scopedWrites: Rules = {
         call.credential.scope,
         await concealingErrors(call, request, request.desired.services),
       ),
-    PlanVolumes: async (request, call) =>
-      conceal(call.store.view(), call.credential.scope, await concealingErrors(call, request)),
+    async PlanVolumes(request, call) {
+      const { volumes = [], ...texts } = await concealingErrors(call, request);
+      const [view, { scope }] = [call.store.view(), call.credential];
+      const users = volumes.flatMap(({ source = '' }) => userNamesOf(view, source));
+      const visible = volumes.map(({ copies = [], ...volume }) => ({
+        ...volume,
+        copies: copies.map((copy) => withVisibleUsers(view, scope, copy)),
+      }));
+      return { ...conceal(view, scope, texts, users), volumes: visible };
+    },
     async PlanRemoval(request, { next, credential, store }) {
       const { copies = [], kept = [], ...plan } = await next(request);
       const view = store.view();
@@ -47,13 +61,16 @@ export const scopedWrites: Rules = {
     async RunStackBackup(request, call) {
       const { scope } = call.credential;
       const { items = [], ...run } = await concealingErrors(call, request);
-      // A granted volume names the other stacks that use it, and its labels name its owner. Retention concerns the whole repository.
+      const view = call.store.view();
+      // A granted volume names its users in other stacks, and its labels name its owner. Retention concerns the whole repository.
       const own = items.map((item) => ({
         ...item,
         stacks: item.stacks?.filter((stack) => hasStack(scope, stack)) ?? [],
+        services:
+          item.services?.filter((name) => isUserVisible(view, scope, name, item.sources?.[0]?.source ?? '')) ?? [],
         sources: item.sources?.map((source) => ({ ...source, labels: {}, options: {} })) ?? [],
       }));
-      return conceal(call.store.view(), scope, { ...run, items: own, retentionError: '' });
+      return conceal(view, scope, { ...run, items: own, retentionError: '' });
     },
   },
   Jobs: {

@@ -44,7 +44,7 @@ export function explainRefusal(
   { owner, source, target, nodeIds, isMounted, advice }: LeftDatabase,
   next: SpecWriter | undefined,
   volumes: Volumes,
-): string {
+): { message: string; mentions: string[] } {
   const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source));
   const [hostname = ''] = hostnames;
   const mode = volumes.view.byName('SERVICE', owner)?.spec.mode;
@@ -56,17 +56,17 @@ export function explainRefusal(
   const naming = isBindSource(source) ? '' : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
   const { database: kind, copies } = volumes.get(next?.source ?? '');
   const isOlder = isNew && kind !== undefined && copies.some(({ state }) => state !== 'COPY_STALE');
-  const archive = `${owner}-mount-change-${archiveIdOf(volumes, source)}.tar.gz`;
+  const archive = `${owner}-mount-change-${archiveIdOf(volumes, source)}`;
   const copy = isNew &&
     !isOlder && [
       ...stop,
-      command('volume', 'backup', source, '-o', archive),
-      command('--node', hostname, 'volume', 'restore', next.source, '-i', archive),
+      command('volume', 'backup', source, '-o', `${archive}.tar.gz`),
+      command('--node', hostname, 'volume', 'restore', next.source, '-i', `${archive}.tar.gz`),
       ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
     ];
   const isAdded = volumes.view.byName('SERVICE', service) === undefined;
   const database = service === owner ? 'its database' : `the database of ${owner}`;
-  return [
+  const message = [
     `service ${service} would run without ${database}, which is in ${describeData(source, volumes.view)} on ${hostnames.join(', ')}`,
     ...(isOlder ? [`  ${describeSource(next.source)} holds an older database, which it has left before`] : []),
     isMounted
@@ -78,4 +78,6 @@ export function explainRefusal(
       : []),
     `  to go on without it, first run ${[...stop, ...forget].join(', ')}`,
   ].join('\n');
+  // The last service on a stack's volume may be another stack's, and the archive is named after it.
+  return { message, mentions: service === owner ? [] : [owner, archive] };
 }

@@ -56,20 +56,22 @@ export function leftBehind(
   view: View,
   specs: readonly ServiceSpec[],
   { pruned = [], isRollback = false, emptyStack, extra = [], carried = [], advice }: Removal,
-): Findings {
-  if (clusterVersion(view) < 3) return { errors: [], warnings: [] };
+): Findings & { readonly mentions: readonly string[] } {
+  if (clusterVersion(view) < 3) return { errors: [], warnings: [], mentions: [] };
   const check = new Check(view, specs, pruned, advice);
   for (const spec of specs) check.update(spec, carried);
   for (const spec of specs) check.create(spec, emptyStack);
   for (const name of pruned) check.prune(name, isRollback);
   for (const name of extra) check.keepExtra(name);
   const warnings = [...check.warnings, ...anonymousLeftBehind(specs, pruned, new Volumes(view))];
-  return { errors: [...check.errors], warnings };
+  return { errors: [...check.errors], warnings, mentions: check.mentions };
 }
 
 class Check {
   readonly errors = new Set<string>();
   readonly warnings = new Set<string>();
+  /** The names in `errors` that may be another stack's. */
+  readonly mentions: string[] = [];
   readonly #view: View;
   readonly #volumes: Volumes;
   readonly #specs: readonly ServiceSpec[];
@@ -131,7 +133,9 @@ class Check {
       if (isMissed && !uses.some(holdsDatabase) && !disposesOf(spec, [source, anonymous?.target ?? source])) {
         const target = anonymous?.target ?? next?.target ?? 'the data directory';
         const left = { owner: claim.service, source, target, nodeIds, isMounted: false };
-        this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
+        const { message, mentions } = explainRefusal(spec.name, left, next, this.#volumes);
+        this.errors.add(message);
+        this.mentions.push(...mentions);
       } else if (isOwn || !this.#specs.some(({ name }) => name === claim.service)) {
         const place = describePin({ source, nodeIds }, this.#volumes);
         this.warnings.add(
@@ -390,7 +394,7 @@ class Check {
     const { name: owner } = held.service.spec;
     const isMounted = this.#writers(spec, held.slot).some((writer) => writer.source === source);
     const left = { owner, source, target, nodeIds: held.nodeIds, isMounted, advice: this.#advice?.get(source) };
-    this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
+    this.errors.add(explainRefusal(spec.name, left, next, this.#volumes).message);
   }
 }
 

@@ -15,6 +15,7 @@ import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts'
 import { decode, encode, type CallContext } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { stateDirectory } from './disk.ts';
 import { raft } from './stack.ts';
 
 const grants = [
@@ -99,7 +100,15 @@ async function start(t: TestContext) {
   };
   await admin('network create -d overlay --subnet 10.70.0.0/24 shared');
   await admin('network create -d overlay --subnet 10.80.0.0/24 backbone');
-  return { cluster, notified, admin, deployer, readAll, report };
+  /** The plan for the data of the stack's present specs. */
+  const planVolumes = async (): Promise<string> => {
+    const services = store
+      .view()
+      .lookup('SERVICE', 'stack', 'shop')
+      .map(({ spec }) => spec);
+    return JSON.stringify(await limited.Control.PlanVolumes({ stack: 'shop', services, dryRun: true }, context));
+  };
+  return { cluster, notified, admin, deployer, readAll, planVolumes, report };
 }
 
 type Site = Awaited<ReturnType<typeof start>>;
@@ -233,6 +242,74 @@ for (const { name, create } of neighbours) {
     const received = `${await site.readAll()}\n${await deployer('status')}`;
     assert.match(received, /volume \w+ is on node\d, which is down/);
     assert.doesNotMatch(received, foreign);
+  });
+
+  test(`the entry that quotes an error without mentions does not name ${name}`, async (t) => {
+    const site = await start(t);
+    const { deployer, cluster } = site;
+    await deployer(`${deploy} shop`, project({ web }));
+    await create(site, '-p 8080:80', { ports: ['8080:80'] });
+    // An earlier release stored only this sentence if the port was taken after the deploy had been accepted.
+    const error = {
+      code: 'invalid',
+      message: `port 8080/tcp is already published by service ${name}`,
+      taskId: '',
+      serviceName: '',
+    };
+    const { id, status: stored } = cluster.store.view().lookup('DEPLOYMENT', 'stack', 'shop').at(-1) ?? assert.fail();
+    await cluster.store.update(
+      (tx) =>
+        void tx.patch('DEPLOYMENT', id, {
+          status: { ...stored, state: 'DEPLOYMENT_FAILED', phase: 'PHASE_FAILED', error },
+        }),
+    );
+    await cluster.clock.advance(120_000);
+    const status = await deployer('status');
+    assert.match(status, /port 8080\/tcp is already published by service \(hidden\)/);
+    assert.doesNotMatch(`${status}\n${await site.readAll()}`, foreign);
+  });
+
+  test(`the plans for a shared volume do not name ${name}`, async (t) => {
+    const site = await start(t);
+    const { deployer } = site;
+    const spread = (labels: object): object =>
+      project({ web: { image: 'web', volumes: ['common:/c'], deploy: { replicas: 2, labels } } });
+    await site.admin(`${deploy} shop`, {
+      ...spread({ 'tallship.access': '/c=shared' }),
+      volumes: { common: { name: 'common' } },
+    });
+    await create(site, '--mount src=common,dst=/c', { volumes: ['common:/c'] });
+    const answers = [
+      await deployer(`${deploy} shop`, spread({})),
+      await deployer('service update -d --env-add A=1 shop_web'),
+      await site.planVolumes(),
+    ];
+    for (const received of answers) {
+      assert.doesNotMatch(received, foreign);
+      assert.match(received, /volume common has separate copies on .*\(hidden\)/);
+    }
+  });
+
+  test(`the data that a stack has left does not name ${name}, which has mounted it`, async (t) => {
+    const site = await start(t);
+    const { admin, deployer, cluster } = site;
+    const database = (key: string, volume: string): object => ({
+      services: { [key]: { image: 'postgres', volumes: [`${volume}:/var/lib/postgresql/data`] } },
+      volumes: { [volume]: {} },
+    });
+    await deployer(`${deploy} shop`, database('db', 'data'));
+    const { ownerNodeId } = cluster.store.view().get('VOLUME', 'shop_data') ?? assert.fail();
+    const { machine } = cluster.agents.find(({ nodeId }) => nodeId === ownerNodeId) ?? assert.fail();
+    machine.disk.put(`${stateDirectory}/volumes/shop_data/_data/PG_VERSION`, '17');
+    await cluster.clock.advance(20_000);
+    const volumes = { shop_data: { external: true } };
+    await create(site, '--mount src=shop_data,dst=/d,readonly', { volumes: ['shop_data:/d:ro'] }, { volumes });
+    await admin(`service rm ${name} shop_db`);
+    await cluster.clock.advance(60_000);
+    const [refusal, stored] = [await deployer(`${deploy} shop`, database('pg', 'other')), await site.readAll()];
+    assert.match(refusal, /shop_pg would run without the database of \(hidden\)[^]* -o \(hidden\)/);
+    assert.match(stored, /no longer mounted by .*\(hidden\)/);
+    assert.doesNotMatch(`${refusal}\n${stored}`, foreign);
   });
 }
 
