@@ -48,6 +48,7 @@ export interface Network extends Named {
   /** The layout of an overlay network. */
   readonly layout?: string;
   readonly gateways?: readonly string[];
+  readonly isInternal?: true;
   readonly encrypted: boolean;
 }
 

@@ -57,6 +57,7 @@ export function describeObjects(
       subnets: network.subnets.map(({ cidr }) => cidr),
       ...describeLayout(network),
       encrypted: isEncrypted(network, objects.cluster),
+      ...(network.spec.internal && { isInternal: true as const }),
     })),
     services: rows.map(({ service, tasks }) => {
       const all = stored.get(service.id) ?? [];

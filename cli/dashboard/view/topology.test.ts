@@ -128,3 +128,17 @@ test("standalone containers come from the managers' endpoints and from the nodes
     ['ok', 'ok', 'failed'],
   );
 });
+
+test('an internal network is marked, and has no published port that another network carries', () => {
+  const networks = sample.networks.map((one) => (one.id === 'app1' ? { ...one, isInternal: true as const } : one));
+  const web = sample.services.find(({ name }) => name === 'app1_web') ?? assert.fail();
+  const services = [{ ...web, ports: '8080 → 80/tcp', domains: [], networkIds: ['app1', 'app2'] }];
+  const { bands } = draw({ networks, services, tasks: [] });
+  assert.deepEqual(
+    bands.map(({ notes, rows }) => [notes.includes('internal'), rows[0]?.published]),
+    [
+      [true, []],
+      [false, ['8080 → 80/tcp']],
+    ],
+  );
+});

@@ -44,7 +44,7 @@ export interface Row extends Item {
   readonly note: string;
   /** Whether it uses the network namespace of a service above it. */
   readonly isSidecar: boolean;
-  /** The domains and the published ports. Only the first row of a service has them. */
+  /** The domains and the published ports. Only a service's first row on a network that is not internal has them. */
   readonly published: readonly string[];
   /** The chips by the index of their column, in ascending order. */
   readonly cells: ReadonlyMap<number, readonly Chip[]>;
@@ -222,12 +222,12 @@ function rankOf({ driver }: Network): number {
   return driver === 'overlay' ? 0 : driver === 'macvlan' ? 1 : driver === '' ? 3 : 2;
 }
 
-function notesOf({ driver, subnets, encrypted }: Network): string[] {
+function notesOf({ driver, subnets, encrypted, isInternal }: Network): string[] {
   if (driver === '') return ['no cluster network'];
   if (driver === 'none') return ['only loopback'];
   if (driver === 'host') return ["each host's own"];
   if (driver === 'bridge') return ['a bridge on each host'];
-  return [encrypted ? `encrypted ${driver}` : driver, ...subnets.slice(0, 2)];
+  return [encrypted ? `encrypted ${driver}` : driver, ...(isInternal ? ['internal'] : []), ...subnets.slice(0, 2)];
 }
 
 function columnsOf(model: Model, hosts: readonly Host[], isCompact: boolean): Column[] {
@@ -293,6 +293,7 @@ function rowsOf(network: Network, members: readonly Member[], context: RowContex
       const { name, service, instances } = member;
       const [label, networks] = [labelOf(name), context.networksOf(member)];
       const owner = service?.networkOwner;
+      const entrance = networks.find(({ isInternal }) => !isInternal) ?? networks[0];
       const notes = [
         service === undefined ? 'container' : stateOf(service),
         owner !== undefined && `via ${elide(labelOf(owner), lengthsMax.member)}`,
@@ -306,7 +307,7 @@ function rowsOf(network: Network, members: readonly Member[], context: RowContex
         health: service?.health ?? 'ok',
         note: notes.filter(Boolean).join(' · '),
         isSidecar: isSidecar(member),
-        published: networks[0] === network ? publishedOf(member) : [],
+        published: entrance === network ? publishedOf(member) : [],
         cells: new Map(cells.map(([column, own]) => [column, chipsOf(label, own, context.isCompact)])),
       };
     });
