@@ -35,6 +35,11 @@ export async function readDropCounters(namespace: string | undefined, isRouter: 
       total('arp_cache', 'table_fulls') + total('ndisc_cache', 'table_fulls'),
     ],
   ]);
+  if (isRouter)
+    counters.set(
+      "a hop limit (TTL) that has run out: raise the sender's, since a container is one hop behind its host",
+      statistic(statistics, 'Ip', 'InHdrErrors'),
+    );
   if (isRouter && read('/proc/sys/net/ipv4/ip_forward').trim() === '0')
     counters.set('disabled IP forwarding (sysctl ip_forward)', statistic(statistics, 'Ip', 'InAddrErrors'));
   for (const [, program] of Object.entries(legacyPrograms).filter(([file]) => read(file) !== '')) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { run, runOrThrow } from '../../host/index.ts';
+import { readDropCounters, risenCounters } from '../diagnostics/drop-counters.ts';
 import { TestLab, ask, eventually } from '../testing/lab.ts';
 import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
 
@@ -232,6 +233,17 @@ for (const [header, field, address, outside, gateway, any] of [
     const route = await sh(dual, `busybox traceroute -n -q1 -m3 ${outside}`);
     assert.deepEqual(route.match(/(?<=^ *\d+ +)\S+/gm), [gateway, outside]);
   });
+
+test("the host's counters, which a trace reads, name a hop limit that has run out", async () => {
+  const before = await readDropCounters(host().namespace, true);
+  const socket = await lab.datagrams(lab.router, 0);
+  socket.setTTL(1);
+  await eventually(async () => {
+    socket.send('?', 8011, '10.77.1.2');
+    const [drop] = risenCounters(before, await readDropCounters(host().namespace, true));
+    assert.match(drop?.cause ?? '', /^a hop limit/);
+  }, 5000);
+});
 
 test("a network's subnet may be that of the host's own interface", async () => {
   const network = { ...testNetwork(7), subnets: [{ cidr: '10.77.1.0/24', gateway: '10.77.1.1', range: '' }] };

@@ -107,7 +107,7 @@ export function closedPort({ path, port: original, hops, listeners }: Evidence):
   if (open.includes(port)) return undefined;
   const reason = listeners.some((each) => each.port === port)
     ? `${name} listens on port ${port} on loopback only (127.0.0.1): bind the application to 0.0.0.0`
-    : `nothing listens on port ${port} in ${name}; listening ports: ${open.toSorted((a, b) => a - b).join(', ') || 'none'}`;
+    : `nothing listens on port ${port} in ${name}; listening ports: ${open.toSorted((a, b) => a - b).join(', ') || 'none for TCP, and a trace does not test UDP'}`;
   return { cause: 'listener', reason };
 }
 
