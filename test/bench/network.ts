@@ -13,10 +13,10 @@ import { boxImage, withSystem, type System } from './two-systems.ts';
  */
 
 export const parts: readonly string[] = ['release'];
-const baseline = '0bbc13b6';
+const latestRelease = '8c7f2b826';
 
-/** `mesh=1` also publishes an unused port through Tallship's routing mesh, which adds its rules to every host. */
-export const options: readonly string[] = ['rounds', 'mesh'];
+/** `mesh=1` also publishes an unused port through Tallship's routing mesh, which adds its rules to every host. `baseline` is the release's commit. */
+export const options: readonly string[] = ['rounds', 'mesh', 'baseline'];
 
 interface Side {
   readonly name: string;
@@ -64,7 +64,7 @@ async function compare(systems: readonly System[], rounds: number, hasMesh: bool
     const service = new NetworkService(system);
     await service.create();
     const resolvedMs = await service.timeNewName();
-    const name = sides.some((other) => other.name === system.name) ? baseline : system.name;
+    const name = sides.some((other) => other.name === system.name) ? 'release' : system.name;
     const side = { name, service, paths: await service.paths() };
     sides.push(side);
     results.add(side, 'a new task resolves, ms', resolvedMs);
@@ -81,7 +81,7 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
   installPrograms(['iperf3']);
   const layout = { name: 'network', hostCount: 3, managerCount: 1 };
   const release = selected.includes('release')
-    ? { name: 'release', programs: await releasePrograms(baseline) }
+    ? { name: 'release', programs: await releasePrograms(given.get('baseline') ?? latestRelease) }
     : undefined;
   await withSystem('Tallship', layout, (own) =>
     withSystem(release ? 'Tallship' : 'Swarm', { ...layout, ...release }, (peer) =>
