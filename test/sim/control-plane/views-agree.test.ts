@@ -96,7 +96,9 @@ const cases: [kinds: string, scope: Partial<Description>, marked: string[]][] = 
 const risks =
   `host-unfit lost-writes separate-volume disk-filling pool-filling memory-low memory-limit clock-skew ca-expiring
   node-certificate-expiring credential-expiring no-backup backup-unprotected backup-on-same-host failover-unready members-share-host single-host
-  data-left-behind service-stopped node-drained upgrade-unfinished versions-mixed network-unencrypted`.split(/\s+/);
+  data-left-behind service-stopped domain-removed node-drained upgrade-unfinished versions-mixed network-unencrypted`.split(
+    /\s+/,
+  );
 
 function describe(scope: Partial<Description>): Description {
   return { object: 'cluster', title: 'planted', cause: 'a test', remedy: suggest('status'), ...scope };

@@ -1,7 +1,7 @@
 /** A change that takes a visited domain away says which visitors lose their site. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { listEntries, type Typed } from '../../remedies/follow-remedy.ts';
+import { followRemedy, listEntries, type Typed } from '../../remedies/follow-remedy.ts';
 import { site } from './compose.ts';
 import { Installation } from './installation.ts';
 
@@ -54,6 +54,7 @@ test('the status lists a lost domain and the targets are told, until it is back'
   await deploy(cluster, { web: at('staging.test') });
   await cluster.wait(60_000);
   assert.match(await cluster.tsctl('status'), /visitors of shop\.test have lost their site/);
+  await followRemedy(cluster, 'domain-removed', 'stack history', { shows: /^2 /m });
   // The service's earlier requests were not for the domain that this deploy removes.
   assert.deepEqual(lostIn(await deploy(cluster, production)), []);
   await cluster.wait(60_000);
