@@ -15,6 +15,7 @@ import { shaperOf } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
 import { DeadConnections } from './connections/dead-connections.ts';
 import type { Context } from './context.ts';
+import { ListenerHistory } from './diagnostics/listener-history.ts';
 import { detourDevice } from './detours/addressing.ts';
 import { Detours } from './detours/detours.ts';
 import { hasDetours } from './detours/plan.ts';
@@ -83,6 +84,8 @@ export class HostNetwork implements ContainerNetwork {
   onSandboxChange: ((containerId: string) => Promise<void>) | undefined;
   /** How often a client has examined this host. The agent then audits the host too, so that the leader learns what the client saw. */
   examinations = 0;
+  /** Written by the host's audits. */
+  readonly listenerHistory = new ListenerHistory();
   readonly #context: Context;
   readonly #sandboxes: Sandboxes;
   readonly #underlay: Reconciler;

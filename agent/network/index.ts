@@ -8,6 +8,7 @@ export type { UsedService } from './names/used-services.ts';
 export { isBypassed } from './paths/dead-links.ts';
 export type { NetworkRequest } from './networks.ts';
 export { findMissingPolicySupport } from './policy/support.ts';
+export { ListenerHistory } from './diagnostics/listener-history.ts';
 export { listenersIn, probeAll, probeHalfOpen } from './diagnostics/probe.ts';
 export { gatewayNetworkName, isGatewayName } from './records.ts';
 export type { NetworkRecord } from './records.ts';

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import * as z from 'zod';
 import type { Clock } from '../../proto/base/index.ts';
 import type { HostAudit, TcpMeasurement } from '../../proto/model/index.ts';
+import type { Listening } from '../../proto/model/network/observation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, serversBehindStub, testUpstream } from '../dns/index.ts';
 import { ownContainer, type Exchange, type OwnApi } from '../engine-api/index.ts';
@@ -80,9 +81,12 @@ export function networkRoutes(network: HostNetwork, clock: Clock, context: OwnAp
     ),
     scoped(
       (exchange, scope) => ownContainer(context, exchange, scope),
-      route('deployer', 'GET', '/tallship/network/listeners/{id}', (exchange) =>
-        exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
-      ),
+      route('deployer', 'GET', '/tallship/network/listeners/{id}', (exchange) => {
+        const id = exchange.parameter('id');
+        const listeners = listenersIn(namespaceOf(network, id));
+        const listening: Listening = { listeners, lastingPorts: [...network.listenerHistory.lastingOf(id)] };
+        exchange.send(200, exchange.flag('history') ? listening : listeners);
+      }),
     ),
   ];
 }

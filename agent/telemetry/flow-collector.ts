@@ -1,6 +1,13 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { dnsFailuresPerReportMax, FlowTotals, isCopy, type NodeReport } from '../../proto/model/health/telemetry.ts';
+import {
+  dnsFailuresPerReportMax,
+  FlowTotals,
+  isCopy,
+  type FlowCounts,
+  type NodeReport,
+} from '../../proto/model/health/telemetry.ts';
+import { isInRange } from '../../proto/model/network/on-demand-ports.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { TimeSlice } from '../host/index.ts';
 import { innerOf } from '../network/gateway/addresses.ts';
@@ -15,6 +22,7 @@ export interface FlowCollectorOptions {
   readonly view: NetworkView;
   readonly serviceOf: (containerId: string) => string;
   readonly takeDenials?: HostNetwork['takeDenials'];
+  readonly listenerHistory?: HostNetwork['listenerHistory'];
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -179,7 +187,8 @@ export class FlowCollector {
         const named = current?.[otherEnd].nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
         if (named === undefined) continue;
         // Leave out the probes with which the agents test published ports.
-        if (isHalfOpen && named.source.kind === 'node' && named.via === 'published') continue;
+        const mayBeProbe = named.source.kind === 'node' && named.via === 'published';
+        if (mayBeProbe && (isHalfOpen || (isRefused(counts) && this.#mayBeIdle(watched, named.port)))) continue;
         if (named[otherEnd].nodeId !== '') this.#lastNamed.set(key, named);
         // Conntrack never sees a reply to a copy, because an answer does not come from the group's address.
         this.#totals.addFlow({ ...named, ...counts, ...(isCopy(named) && { unanswered: 0 }) });
@@ -190,8 +199,17 @@ export class FlowCollector {
       watched.tables.delete(family);
     }
   }
+
+  /** Whether a container may open a published port only on demand. The other nodes cannot know that, and probe it all the same. */
+  #mayBeIdle({ sandbox: { request, serving } }: Watched, port: number): boolean {
+    const { view, listenerHistory } = this.#options;
+    const ports = view.published.find(({ serviceId }) => serviceId === serving)?.ports ?? [];
+    const tcp = ports.filter(({ protocol }) => protocol === 'TCP');
+    return isInRange(tcp, port) && listenerHistory?.lastingOf(request.containerId).has(port) !== true;
+  }
 }
 
+const isRefused = ({ connections, refused }: FlowCounts): boolean => refused > 0 && refused >= connections;
 const devicesOf = ({ endpoints }: SandboxRecord): string[] => endpoints.map(({ endpoint }) => endpoint.device);
 
 function familiesOf({ endpoints }: SandboxRecord): Family[] {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../proto/base/index.ts';
 import type { NodeAudit } from '../../proto/gen/tallship/v1/NodeAudit.ts';
 import type { NodeReport, NodeReportInput } from '../../proto/gen/tallship/v1/NodeReport.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
+import { ListenerHistory } from '../network/index.ts';
 import { HostAuditor, takenAddresses, type AuditedHost } from './host-auditor.ts';
 
 const reportOf = (input: NodeReportInput): NodeReport => decode('NodeReport', encode('NodeReport', input));
@@ -19,6 +20,7 @@ function start(host: Partial<AuditedHost>) {
     kernelTables: () => [],
     networkFaults: async () => [],
     publishers: () => [],
+    listenerHistory: new ListenerHistory(),
     probeProxy: () => assert.fail('a node without a proxy probes nothing'),
     publishedPorts: () => [],
     answers: () => assert.fail('a node without published ports probes nothing'),
@@ -59,7 +61,12 @@ test('an audit has crowded tables, closed ports and confirmed proxy probes', asy
   const wait = start({
     kernelTables: () => [{ name: 'conntrack', entries: 90, limit: 100, sysctl: 'max', overflows }],
     publishers: () => [
-      { service: 'web', containerId: 'c', ports: [80], listeners: () => [{ port: 80, loopback: true }] },
+      {
+        service: 'web',
+        containerId: 'c',
+        ports: [{ targetPort: 80 }],
+        listeners: () => [{ port: 80, loopback: true }],
+      },
     ],
     probeProxy: async () => [443],
   });
@@ -71,6 +78,44 @@ test('an audit has crowded tables, closed ports and confirmed proxy probes', asy
   overflows += 1;
   const second = await wait(1, quiet, true);
   assert.deepEqual([second?.tables[0]?.isFull, second?.proxyProbes], [true, [{ nodeId: 'b', blockedPorts: [443] }]]);
+});
+
+/** A container of the service `app`, whose listeners are those that `open` has at the time. */
+const publisher = (containerId: string, targetPort: number, count: number, open: number[]) => ({
+  service: 'app',
+  containerId,
+  ports: [{ targetPort, count }],
+  listeners: mock.fn(() => open.map((port) => ({ port, loopback: false }))),
+});
+
+test('listeners that were on all ports of a range are remembered, and read again only after a symptom', async () => {
+  const open = [9090];
+  const app = publisher('c', 8080, 3, open);
+  const wait = start({ publishers: () => [app] });
+  await wait(2);
+  open.push(8080, 8081, 8082);
+  assert.deepEqual([(await wait(10))?.closedPorts, app.listeners.mock.callCount()], [[], 4]);
+  open.length = 2;
+  const [closed] = (await wait(1, reportOf({ flows: [{ refused: 1 }] })))?.closedPorts ?? [];
+  assert.deepEqual(closed?.openPorts, [9090, 8080]);
+  assert.deepEqual(closed?.lastingPorts, [9090, 8080, 8081, 8082]);
+});
+
+test("a listener that is opened for a client does not last, whether at the container's start or for long", async () => {
+  const open = [21, 22];
+  const wait = start({ publishers: () => [publisher('c', 21, 10, open)] });
+  await wait(1);
+  open[1] = 23;
+  assert.deepEqual((await wait(10))?.closedPorts[0]?.lastingPorts, [21]);
+});
+
+test('a replica with idle ports does not hide one with a fault', async () => {
+  const replicas = [publisher('a', 21, 10, [21]), publisher('b', 21, 10, []), publisher('c', 21, 10, [21])];
+  const audit = await start({ publishers: () => replicas })(1);
+  assert.deepEqual(
+    audit?.closedPorts.map(({ containerId }) => containerId),
+    ['b'],
+  );
 });
 
 test('only an error that repeats is reported', async () => {

@@ -12,8 +12,9 @@ import type { Listener, Observation } from '../../proto/model/index.ts';
 import { isCrowded, isFull, readKernelTables, type KernelTable } from '../../proto/model/network/kernel-tables.ts';
 import { ingressPorts } from '../../proto/model/routes/ingress-settings.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import { numbersOf } from '../../proto/model/network/port-range.ts';
-import { listenersIn, probeHalfOpen, type HostNetwork } from '../network/index.ts';
+import { closedPorts, listensOnAll, openPortsOf } from '../../proto/model/network/on-demand-ports.ts';
+import type { PortRange } from '../../proto/model/network/port-range.ts';
+import { listenersIn, probeHalfOpen, type HostNetwork, type ListenerHistory } from '../network/index.ts';
 import { withoutPrefixLength } from '../network/records.ts';
 import { examineHost, HostFindings } from './host-findings.ts';
 import { findDockerCopies } from './imported-projects.ts';
@@ -29,10 +30,11 @@ export interface AuditedHost {
   /** Reads every network namespace, so it is expensive. */
   readonly networkFaults: () => Promise<string[]>;
   readonly publishers: () => Publisher[];
+  readonly listenerHistory: ListenerHistory;
   /** Connects to a node's proxy ports, and returns those that do not accept the connection. */
   readonly probeProxy: (nodeId: string) => Promise<number[]>;
   /** The published TCP ports to probe on this node and on the node `peerId`. */
-  readonly publishedPorts: (peerId: string | undefined) => PortTarget[];
+  readonly publishedPorts: (peerId: string | undefined, closed: readonly ClosedPorts[]) => PortTarget[];
   /** Returns for each target whether it answers. */
   readonly answers: (targets: readonly PortTarget[]) => Promise<boolean[]>;
   /** Runs the checks of `doctor`. It starts programs, so it is expensive. */
@@ -44,7 +46,7 @@ export interface AuditedHost {
 interface Publisher {
   readonly service: string;
   readonly containerId: string;
-  readonly ports: readonly number[];
+  readonly ports: readonly Pick<PortRange, 'targetPort' | 'count'>[];
   readonly listeners: () => Listener[];
 }
 
@@ -80,7 +82,7 @@ export class HostAuditor {
   #symptomRuns = 0;
   #networkFaults: string[] = [];
   #overflows = new Map<string, number>();
-  /** The containers that listened on all their published ports. They are read again only with the expensive checks. */
+  /** The containers with lasting listeners on all their published ports. They are read again only with the expensive checks. */
   readonly #listening = new Set<string>();
 
   constructor(host: AuditedHost, clock: Clock) {
@@ -113,10 +115,10 @@ export class HostAuditor {
       });
     const networkFaults = await attempt(() => this.#checkNetwork());
     const tables = await attempt(() => this.#checkTables());
-    const closedPorts = await attempt(() => this.#checkPorts());
+    const closed = await attempt(() => this.#checkPorts());
     const peerId = this.#nextPeer(interval);
     error ||= this.#proxy.error;
-    const portProbes = await attempt(() => this.#ports.probe(this.#host.publishedPorts(peerId)));
+    const portProbes = await attempt(() => this.#ports.probe(this.#host.publishedPorts(peerId, closed)));
     const hostFindings = await this.#findings.next(this.#host.examinations(), () =>
       this.#host.examine(interval.paths, peerId),
     );
@@ -126,7 +128,7 @@ export class HostAuditor {
     this.#audit = {
       networkFaults,
       tables,
-      closedPorts,
+      closedPorts: closed,
       portProbes,
       hostFindings,
       dockerCopies,
@@ -162,15 +164,24 @@ export class HostAuditor {
     });
   }
 
+  /** Finds the containers without a listener on some published port. Of each service, it returns one, with a fault if any has one. */
   async #checkPorts(): Promise<ClosedPorts[]> {
+    const [publishers, history] = [this.#host.publishers(), this.#host.listenerHistory];
+    history.retain(new Set(publishers.map(({ containerId }) => containerId)));
     const found = new Map<string, ClosedPorts>();
-    for (const { service, containerId, ports, listeners } of this.#host.publishers()) {
-      if (this.#listening.has(containerId) || found.has(service)) continue;
-      const all = listeners();
-      const openPorts = all.filter(({ loopback }) => !loopback).map(({ port }) => port);
-      const loopbackPorts = all.filter(({ loopback }) => loopback).map(({ port }) => port);
-      if (ports.every((port) => openPorts.includes(port))) this.#listening.add(containerId);
-      else found.set(service, { service, containerId, openPorts, loopbackPorts });
+    const faulty = new Set<string>();
+    for (const { service, containerId, ports, listeners: read } of publishers) {
+      if (this.#listening.has(containerId) || faulty.has(service)) continue;
+      const listeners = read();
+      const open = openPortsOf(listeners);
+      history.add(containerId, open, (steady) => listensOnAll(ports, steady));
+      const lasting = history.lastingOf(containerId);
+      if (!listensOnAll(ports, open)) {
+        const loopbackPorts = listeners.filter(({ loopback }) => loopback).map(({ port }) => port);
+        const lastingPorts = [...lasting];
+        found.set(service, { service, containerId, openPorts: [...open], loopbackPorts, lastingPorts });
+        if (closedPorts(ports, undefined, { listeners, lastingPorts }).length > 0) faulty.add(service);
+      } else if (listensOnAll(ports, lasting)) this.#listening.add(containerId);
       // Yield after each container, because the kernel walks its whole socket table for each read.
       await setImmediate();
     }
@@ -213,16 +224,14 @@ export function auditedHost(
       return [...model.sandboxes.values()].flatMap(({ request: { containerId, mode }, path, ports, serving = '' }) => {
         const ofMesh = (published.get(serving) ?? []).filter(({ protocol }) => protocol === 'TCP');
         const ofHost = ports.filter(({ protocol }) => protocol === 'tcp');
-        const all = [
-          ...ofMesh.flatMap((port) => numbersOf(port, 'targetPort')),
-          ...ofHost.map(({ containerPort }) => containerPort),
-        ];
+        const all = [...ofMesh, ...ofHost.map(({ containerPort }) => ({ targetPort: containerPort }))];
         const service = all.length === 0 || mode !== 'networks' ? '' : serviceOf(containerId);
         // A container that has stopped since this call has no namespace left to read.
         const listeners = (): Listener[] => (model.sandboxes.has(containerId) ? listenersIn(path) : []);
         return service === '' ? [] : [{ service, containerId, ports: all, listeners }];
       });
     },
+    listenerHistory: network.listenerHistory,
     async probeProxy(nodeId) {
       const address = model.nodes.find((node) => node.nodeId === nodeId)?.network.vtepAddress;
       if (!address) return [];
@@ -230,7 +239,8 @@ export function auditedHost(
       const results = await probeHalfOpen(clock, targets);
       return ingressPorts.filter((_, index) => results[index] !== 'answered');
     },
-    publishedPorts: (peerId) => publishedTargets(model, peerId),
+    publishedPorts: (peerId, closed) =>
+      publishedTargets(model, peerId, new Map(closed.map(({ service, openPorts }) => [service, openPorts]))),
     answers: async (targets) => (await probeHalfOpen(clock, targets)).map((outcome) => outcome === 'answered'),
     examine: (paths, peerId) => examineHost({ model, managers: managers(), paths, peerId, clock }),
     dockerCopies: () => findDockerCopies(),

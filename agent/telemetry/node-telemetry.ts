@@ -79,7 +79,14 @@ export class NodeTelemetry {
     this.#options = options;
     const takeDenials: HostNetwork['takeDenials'] = () => network.takeDenials();
     this.#collector = flows
-      ? new FlowCollector({ view: network.model, serviceOf, takeDenials, clock, log })
+      ? new FlowCollector({
+          view: network.model,
+          serviceOf,
+          takeDenials,
+          listenerHistory: network.listenerHistory,
+          clock,
+          log,
+        })
       : undefined;
     this.#sampler = new StatsSampler(runtime);
     this.#auditor = new HostAuditor(auditedHost(network, serviceOf, { clock, managers }), clock);

@@ -21,7 +21,7 @@ test('a port is blocked once it has failed twice in a row, and open as soon as i
   assert.deepEqual(await probe(), [[8080], []]);
 });
 
-test('only permanent TCP ports with a ready task and without a policy are probed, and own ports only with a local task', () => {
+test('only TCP ports with a ready task and without a policy are probed, and own ports only with a local task', () => {
   const service = (publishedPort: number, more: PublishedServiceInput = {}, port: object = {}) => {
     const ports = [{ protocol: 'TCP', publishedPort, ...port }] as const;
     return decode('PublishedService', encode('PublishedService', { nodeIds: ['b'], ports: [...ports], ...more }));
@@ -33,19 +33,29 @@ test('only permanent TCP ports with a ready task and without a policy are probed
     service(4, { hasPolicy: true }),
     service(5, {}, { protocol: 'UDP' }),
     service(6, {}, { hostIp: '127.0.0.1' }),
-    service(7, {
-      ports: [
-        { protocol: 'TCP', publishedPort: 7 },
-        { protocol: 'TCP', publishedPort: 100, targetPort: 100, count: 10 },
-      ],
-    }),
   ];
   const nodes = [decode('NodeAddress', encode('NodeAddress', { nodeId: 'b', network: { vtepAddress: '192.0.2.2' } }))];
-  const targets = publishedTargets({ nodeId: 'a', localVtep: '192.0.2.1', nodes, published }, 'b');
+  const targets = publishedTargets({ nodeId: 'a', localVtep: '192.0.2.1', nodes, published }, 'b', new Map());
   assert.deepEqual(
     targets.map(({ address, port }) => `${address}:${port}`),
-    ['192.0.2.1:2', '192.0.2.2:1', '192.0.2.2:2', '192.0.2.2:7'],
+    ['192.0.2.1:2', '192.0.2.2:1', '192.0.2.2:2'],
   );
+});
+
+test("a node probes its own ports that have a listener, wherever they are in a range, and a peer's up to a limit", () => {
+  const ports = [
+    { protocol: 'TCP', publishedPort: 30_000, targetPort: 40_000, count: 10_000 },
+    { protocol: 'TCP', publishedPort: 20, targetPort: 20, count: 2 },
+  ] as const;
+  const published = [
+    decode('PublishedService', encode('PublishedService', { name: 'ftp', nodeIds: ['a'], ports: [...ports] })),
+  ];
+  const nodes = [decode('NodeAddress', encode('NodeAddress', { nodeId: 'b', network: { vtepAddress: '192.0.2.2' } }))];
+  const model = { nodeId: 'a', localVtep: '192.0.2.1', nodes, published };
+  const targets = publishedTargets(model, 'b', new Map([['ftp', [21, 9090, 49_999]]]));
+  const [own, peer] = ['a', 'b'].map((id) => targets.flatMap(({ nodeId, port }) => (nodeId === id ? port : [])));
+  assert.deepEqual(own, [21, 39_999]);
+  assert.deepEqual([peer?.length, peer?.slice(0, 3)], [256, [20, 21, 30_000]]);
 });
 
 test('a server accepts no connection from a probe', async (t) => {

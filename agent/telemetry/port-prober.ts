@@ -1,6 +1,5 @@
 import type { PortProbe } from '../../proto/gen/tallship/v1/PortProbe.ts';
-import { withoutPool } from '../../proto/model/network/on-demand-ports.ts';
-import { countOf, numbersOf, type PortRange } from '../../proto/model/network/port-range.ts';
+import { countOf, numbersOf, portsTo, type PortRange } from '../../proto/model/network/port-range.ts';
 import type { HostNetwork } from '../network/index.ts';
 
 /** A published TCP port of one node. */
@@ -37,31 +36,33 @@ export class PortProber {
 
 /**
  * The routing mesh's ports to probe. A node probes its own port only if it has a task of the service, because its connection to another
- * node's task would pass that node's firewall, and would not show whose fault a failure is.
+ * node's task would pass that node's firewall, and would not show whose fault a failure is. Of its own ports, it probes those
+ * with a listener: `openPorts` has them by the service's name, unless all have one. It does not know the listeners of its peer.
  */
 export function publishedTargets(
   model: Pick<HostNetwork['model'], 'nodeId' | 'nodes' | 'published' | 'localVtep'>,
   peerId: string | undefined,
+  openPorts: ReadonlyMap<string, readonly number[]>,
 ): PortTarget[] {
   const services = model.published.filter(({ nodeIds, hasPolicy }) => nodeIds.length > 0 && hasPolicy !== true);
-  const targetsOf = (nodeId: string, address: string, own: typeof services): PortTarget[] =>
-    (address === '' ? [] : own)
-      .flatMap(({ ports }) => alwaysOpen(ports.filter(({ protocol, hostIp }) => protocol === 'TCP' && hostIp === '')))
+  const rangesOf = ({ ports }: (typeof services)[number]): PortRange[] =>
+    ports.filter(({ protocol, hostIp }) => protocol === 'TCP' && hostIp === '');
+  const targetsOf = (nodeId: string, address: string, ranges: readonly PortRange[]): PortTarget[] =>
+    (address === '' ? [] : ranges)
       // Take the shortest ranges first, so that a long one does not use up the limit.
-      .sort((a, b) => countOf(a) - countOf(b))
+      .toSorted((a, b) => countOf(a) - countOf(b))
       .flatMap((range) => numbersOf(range, 'publishedPort', portsMax))
       .slice(0, portsMax)
       .map((port) => ({ nodeId, address, port }));
   const peer = services.length === 0 ? undefined : model.nodes.find(({ nodeId }) => nodeId === peerId);
-  const local = services.filter(({ nodeIds }) => nodeIds.includes(model.nodeId));
+  const local = services
+    .filter(({ nodeIds }) => nodeIds.includes(model.nodeId))
+    .flatMap((service) => {
+      const ranges = rangesOf(service);
+      return openPorts.get(service.name)?.flatMap((port) => portsTo(ranges, port)) ?? ranges;
+    });
   return [
     ...targetsOf(model.nodeId, model.localVtep, local),
-    ...(peer === undefined ? [] : targetsOf(peer.nodeId, peer.network.vtepAddress, services)),
+    ...(peer === undefined ? [] : targetsOf(peer.nodeId, peer.network.vtepAddress, services.flatMap(rangesOf))),
   ];
-}
-
-/** Leaves out the ports that may be opened on demand, unless there are no others. Probes of them would be recorded as refused connections. */
-function alwaysOpen(ranges: readonly PortRange[]): readonly PortRange[] {
-  const others = withoutPool(ranges);
-  return others.length > 0 ? others : ranges;
 }

@@ -15,6 +15,7 @@ import type {
   TcpMeasureRequest,
   TracerRequest,
 } from '../../proto/model/index.ts';
+import { toListening, type Listening } from '../../proto/model/network/observation.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Engine, Query } from '../client/engine.ts';
 import type { Context } from '../context.ts';
@@ -136,8 +137,13 @@ export class Agents {
     return (await this.#engine(host)).json('GET', `/tallship/network/names/${encodeURIComponent(name)}`, { query });
   }
 
-  async listeners({ host, containerId }: TraceEndpoint): Promise<Listener[]> {
-    return (await this.#engine(host)).json('GET', `/tallship/network/listeners/${containerId}`);
+  async listening({ host, containerId }: TraceEndpoint): Promise<Listening> {
+    const [engine, query] = [await this.#engine(host), { history: '1' }];
+    return toListening(await engine.json('GET', `/tallship/network/listeners/${containerId}`, { query }));
+  }
+
+  async listeners(endpoint: TraceEndpoint): Promise<readonly Listener[]> {
+    return (await this.listening(endpoint)).listeners;
   }
 
   /**

@@ -227,15 +227,28 @@ test('the commands find an app that uses the network of another service', async 
   );
 });
 
-test('ports that are opened on demand fail the check only if packets do not reach them', async (t) => {
+test('ports that are opened on demand fail the check only if packets do not reach them, and lost listeners do', async (t) => {
   t.after(() => tsctl(cluster, ['stack', 'rm', 'files']));
-  const ftp = { image: cluster.image, init: true, command: serve(21), deploy: on('h2') };
-  const ports = ['20-21:20-21', '30000-30099:30000-30099'];
-  await deploy(cluster, 'files', { services: { ftp: { ...ftp, ports } } });
-  await expectEventually('check', /^0: .*not tested: .* opened on demand: 20\/tcp, 30000-30099\/tcp\n/s);
+  const box = { image: cluster.image, init: true, deploy: on('h2') };
+  const ftp = { ...box, command: serve(21), ports: ['20-21:20-21', '30000-30099:30000-30099'] };
+  const script = `busybox httpd -f -p 8081 & echo $$! >/pid; busybox httpd -p 8082; exec ${serve(8080).join(' ')}`;
+  const app = { ...box, command: ['sh', '-c', script], ports: ['8080-8082:8080-8082'] };
+  const small = { ...ftp, ports: ['2020:20', '2121:21', '31000-31001:31000-31001'] };
+  await deploy(cluster, 'files', { services: { ftp, app, small } });
+  const idle = /^0: .*not tested: .* opened on demand: ((20|2020|30000-30099|31000-31001)\/tcp(, |\n)){4}/s;
+  await expectEventually('check', idle);
   await during(rule('h2', 'FORWARD -p tcp --dport 30000:30099 -j DROP'), () =>
     expectEventually('check', /^1: .*✗ port 30000 on h2: the firewall on h2 drops the packets/s),
   );
+  const id = (await replicasOf(cluster, 'files_app'))[0]?.task.status.containerId ?? '';
+  await tsctl(cluster, ['exec', id, 'sh', '-c', 'read pid </pid; kill $pid']);
+  await expectEventually('check', /^1: .*✗ port 8081 on h2: nothing listens/s);
+});
+
+test('an agent tells which listeners of a container have lasted', async () => {
+  const id = (await replicasOf(cluster, 'd_server'))[0]?.task.status.containerId;
+  const request = `curl -sf --unix-socket /run/tallship/agent.sock 'localhost/tallship/network/listeners/${id}?history=1'`;
+  await eventually('two audits have passed', async () => (await shell('h2', request)).includes('"lastingPorts":[80]'));
 });
 
 test('a published port of a service with only internal networks is explained', async (t) => {

@@ -6,7 +6,6 @@ import { crc32 } from 'node:zlib';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { PublishedService } from '../../../proto/gen/tallship/v1/PublishedService.ts';
 import { expandPorts, sliceOf } from '../../../proto/model/network/port-range.ts';
-import { publishedTargets } from '../../telemetry/port-prober.ts';
 import type { BaseContext } from '../base-context.ts';
 import { datagramRoutes, firewallTables, firewallText, readPorts, staleFlowTest } from '../firewall/firewall-plan.ts';
 import type { FirewallState } from '../firewall/firewall-plan.ts';
@@ -127,18 +126,6 @@ test('a long range leaves an IPv6 relay to a single port, and no relay takes a p
   const ports = relayedTargets(ranges).map(({ port }) => port);
   assert.deepEqual([ports.length, ports[0], ports[1]], [128, 3478, 49_152]);
   assert.deepEqual([...freePorts(ranges).take(2)], [49_151, 49_150]);
-});
-
-test('a long range is probed only if the service has no single port, and only up to a limit', () => {
-  const probed = (...ranges: ReturnType<typeof range>[]) => {
-    const ports = ranges.map((one) => ({ ...one, protocol: 'TCP' as const }));
-    const published = [{ serviceId: 'ftp', name: 'ftp', nodeIds: [self.nodeId], ports }];
-    const model = { nodeId: self.nodeId, nodes: [self], published, localVtep: '10.9.0.1' };
-    return publishedTargets(model, undefined).map(({ port }) => port);
-  };
-  assert.deepEqual(probed(range(20_000, 20_000, 1000), range(8080, 80, 1)), [8080]);
-  const ports = probed(range(20_000, 20_000, 1000));
-  assert.deepEqual([ports.length, ports[0], ports.at(-1)], [256, 20_000, 20_255]);
 });
 
 test("one busy port refuses a container's whole range, and leaves the other ports free", async (t) => {

@@ -1,6 +1,7 @@
 import { timeoutSignal } from '../../../proto/base/clock.ts';
 import type { Listener, Service, Task } from '../../../proto/model/index.ts';
-import { portProblemOf, targetsOf, type PortProblem } from '../../../proto/model/health/port-problem.ts';
+import { hasTcpTargets, portProblemOf, type PortProblem } from '../../../proto/model/health/port-problem.ts';
+import { toListening, type Listening } from '../../../proto/model/network/observation.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -29,13 +30,13 @@ export async function findPortProblems(
   );
   const check = async (service: Service): Promise<void> => {
     const [task] = byService.get(service.id) ?? [];
-    if (task === undefined || targetsOf(service).length === 0) return;
+    if (task === undefined || !hasTcpTargets(service)) return;
     const engine = await context.engine(task.nodeId);
     const path = `/tallship/network/listeners/${task.status.containerId}`;
-    const listeners = await engine.json<Listener[]>('GET', path, { signal });
+    const response = await engine.json<Listening | Listener[]>('GET', path, { query: { history: '1' }, signal });
     const problem = portProblemOf(
       service,
-      listeners,
+      toListening(response),
       context.io.clock.now() - (task.status.goodSinceMs || task.status.atMs),
     );
     if (problem !== undefined) problems.set(service.id, problem);

@@ -1,7 +1,7 @@
 /** Finds the published TCP ports whose programs may open them only on demand, so that a refused connection is no fault. */
 import type { ObservedPort } from '../../../proto/model/index.ts';
-import { idlePortsOf, poolOf } from '../../../proto/model/network/on-demand-ports.ts';
-import { compactPorts, type PortRange } from '../../../proto/model/network/port-range.ts';
+import { openPortsOf, requiredPorts } from '../../../proto/model/network/on-demand-ports.ts';
+import type { PortRange } from '../../../proto/model/network/port-range.ts';
 import { portOfSpec } from '../../../proto/model/routes/routes.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { hostNamed, outerAddresses, type Topology } from '../model.ts';
@@ -9,7 +9,7 @@ import { parseTarget, type TraceEndpoint } from '../trace/trace-path.ts';
 import { serviceLookup } from '../workloads.ts';
 import { concurrentHosts, type CheckContext } from './section.ts';
 
-/** The state of a port that is opened on demand. It is `idle` if any of its backends does not listen on it. */
+/** The state of a port that needs no listener. It is `idle` if any of its backends does not listen on it. */
 export type Demand = 'open' | 'idle';
 
 interface Publisher extends TraceEndpoint {
@@ -28,28 +28,21 @@ export async function readDemand({
 }: CheckContext): Promise<(host: string, port: ObservedPort) => Demand | undefined> {
   const { topology } = agents;
   const serviceOf = serviceLookup(workloads);
-  const withPools = hosts
-    .flatMap((host) => publishersOn(topology, host))
-    .map((publisher) => {
-      const service = serviceOf(publisher.container);
-      const [ranges, domainPort] = [compactPorts(publisher.ports), service && portOfSpec(service.spec)];
-      return { publisher, ranges, domainPort, pool: poolOf(ranges, domainPort) };
-    })
-    .filter(({ pool }) => pool.size > 0);
-  const states = new Map<string, Demand>();
-  await schedule.runApart('reading listeners', withPools, concurrentHosts, async (one) => {
-    const { publisher, ranges, domainPort, pool } = one;
-    const listeners = await agents.listeners(publisher).catch((error: unknown) => {
+  const publishers = hosts.flatMap((host) => publishersOn(topology, host)).filter(({ ports }) => ports.length > 1);
+  const states = new Map<string, Demand | undefined>();
+  await schedule.runApart('reading listeners', publishers, concurrentHosts, async (publisher) => {
+    const listening = await agents.listening(publisher).catch((error: unknown) => {
       if (toAppError(error).code === 'cancelled') throw error;
     });
     // Without the list, as for a container that has just stopped, the ports are tested like any others.
-    if (listeners === undefined) return;
-    const idle = idlePortsOf(ranges, domainPort, listeners);
-    const open = new Set(listeners.flatMap(({ port, loopback }) => (loopback || !pool.has(port) ? [] : port)));
+    if (listening === undefined) return;
+    const service = serviceOf(publisher.container);
+    const required = new Set(requiredPorts(publisher.ports, service && portOfSpec(service.spec), listening));
+    const open = openPortsOf(listening.listeners);
     for (const { hostIp, publishedPort, targetPort } of publisher.ports) {
       const key = keyOf(publisher.host, hostIp, publishedPort);
-      if (idle.has(targetPort)) states.set(key, 'idle');
-      else if (open.has(targetPort) && !states.has(key)) states.set(key, 'open');
+      const state = required.has(targetPort) ? undefined : open.has(targetPort) ? 'open' : 'idle';
+      states.set(key, states.has(key) ? combined([states.get(key), state]) : state);
     }
   });
   const meshHosts = new Map(
@@ -58,10 +51,14 @@ export async function readDemand({
   return (host, { hostIp, port, targets }) => {
     if (states.size === 0) return undefined;
     const serving = targets.map((target) => meshHosts.get(parseTarget(target).name) ?? host);
-    const found = serving.map((one) => states.get(keyOf(one, hostIp, port)));
-    if (found.includes(undefined)) return undefined;
-    return found.includes('idle') ? 'idle' : found[0];
+    return combined(serving.map((one) => states.get(keyOf(one, hostIp, port))));
   };
+}
+
+/** The state of a port with several backends. It needs a listener if it does in any of them. */
+function combined(states: readonly (Demand | undefined)[]): Demand | undefined {
+  if (states.includes(undefined)) return undefined;
+  return states.includes('idle') ? 'idle' : states[0];
 }
 
 function publishersOn(topology: Topology, host: string): Publisher[] {

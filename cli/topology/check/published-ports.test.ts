@@ -30,6 +30,32 @@ test('one request makes all connections to a node, unless its agent is older', a
   assert.deepEqual(await check(t, 2, () => ({})), { summary: '2 of 2', requests: 17 });
 });
 
+test('a refusal in a range is a fault only if the port has had a lasting listener', async (t) => {
+  const host = fakeHost('a', 'app');
+  const publishedPorts = [8080, 8081, 8082].map((port) => ({
+    protocol: 'tcp',
+    hostIp: '',
+    port,
+    targets: [`172.17.0.2:${port}`],
+  }));
+  const agents = new FakeAgents([{ ...host, seen: { ...(observationOf(host) ?? assert.fail()), publishedPorts } }]);
+  t.mock.method(agents, 'probeAll', async (_: unknown, targets: readonly ProbeTarget[]) =>
+    targets.map(({ port }) => ({ outcome: port === 8080 ? 'answered' : 'refused', tookMs: 1, localPort: 1 })),
+  );
+  const findingsWith = async (lastingPorts: number[]): Promise<string> => {
+    t.mock.method(agents, 'listening', async () => ({ listeners: [{ port: 8080, loopback: false }], lastingPorts }));
+    const { findings } = await checkPublishedPorts({
+      agents,
+      schedule: new Schedule(),
+      workloads: noWorkloads,
+      hosts: ['a'],
+    });
+    return findings.map(({ level, message }) => `${level}: ${message}`).join('\n');
+  };
+  assert.match(await findingsWith([8080]), /^(untested: .*\n)*untested: .* opened on demand: 8081-8082\/tcp$/);
+  assert.match(await findingsWith([8080, 8081, 8082]), /^problem: port 8081 on a: .*\nproblem: port 8082 on a: /);
+});
+
 test('ports that were late once are no fault, also if they are too many to trace', async (t) => {
   let late = 10;
   assert.equal((await check(t, 10, () => (late-- > 0 ? { outcome: 'silent' } : {}))).summary, '10 of 10');

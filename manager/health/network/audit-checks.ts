@@ -2,9 +2,10 @@
 import { listSome } from '../../../proto/base/text/list-some.ts';
 import type { ClosedPorts } from '../../../proto/gen/tallship/v1/ClosedPorts.ts';
 import type { NodeAudit } from '../../../proto/gen/tallship/v1/NodeAudit.ts';
-import { portProblemOf, publishedOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
+import { isPublished, portProblemOf, startMsMax } from '../../../proto/model/health/port-problem.ts';
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
-import type { Listener, Node, Service } from '../../../proto/model/index.ts';
+import type { Node, Service } from '../../../proto/model/index.ts';
+import type { Listening } from '../../../proto/model/network/observation.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { watchedServicesOn } from '../alert-history.ts';
@@ -165,11 +166,12 @@ export function closedPortsOf(view: View, nodes: Facts['nodes'], { id, spec }: S
     .filter(({ service }) => service === spec.name);
 }
 
-export function listenersOf({ openPorts, loopbackPorts }: ClosedPorts): Listener[] {
-  return [
+export function listeningOf({ openPorts, loopbackPorts, lastingPorts }: ClosedPorts): Listening {
+  const listeners = [
     ...openPorts.map((port) => ({ port, loopback: false })),
     ...loopbackPorts.map((port) => ({ port, loopback: true })),
   ];
+  return { listeners, lastingPorts };
 }
 
 function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: number): Description | undefined {
@@ -178,7 +180,7 @@ function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: 
   if (task === undefined || !isServing(task) || task.specVersion !== service.specVersion) return undefined;
   // Allow for the age of the audit too, which may have read the ports while the task was starting.
   const ageMs = nowMs - (task.status.goodSinceMs || task.status.atMs) - confirmMs;
-  const problem = ageMs < startMsMax ? undefined : portProblemOf(service, listenersOf(ports), ageMs);
+  const problem = ageMs < startMsMax ? undefined : portProblemOf(service, listeningOf(ports), ageMs);
   if (problem === undefined) return undefined;
   const { name } = service.spec;
   return {
@@ -188,7 +190,7 @@ function describePorts(view: View, service: Service, ports: ClosedPorts, nowMs: 
     remedy: logsRemedy(name),
     serviceIds: [service.id],
     // If another published port works, the closed one is often spare, such as a debugger's.
-    isRisk: publishedOf(service).some((port) => openPorts.includes(port)),
+    isRisk: openPorts.some((port) => isPublished(service, port)),
   };
 }
 

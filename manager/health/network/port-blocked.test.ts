@@ -5,6 +5,8 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import { startWithNodes } from '../../notifications/testing/nodes.ts';
 
 interface State {
+  /** The ports of the pool that have a listener. No port of the pool answers the probes. */
+  readonly alsoOpen?: readonly number[];
   /** The nodes whose probe of b's port fails. */
   readonly blockedFrom?: readonly string[];
   /** The nodes that probe b's port. */
@@ -43,15 +45,14 @@ async function start(t: TestContext, { isInternal = false, hasPool = false } = {
   };
   return async (
     seconds: number,
-    { blockedFrom = [], probers = ['a', 'b'], hasVisitors, isListening = true }: State,
+    { blockedFrom = [], probers = ['a', 'b'], hasVisitors, isListening = true, alsoOpen = [] }: State,
   ) => {
     const seen = new Set<string>();
     for (let at = 0; at < seconds; at += 5) {
       for (const nodeId of probers) {
         const probe = { nodeId: 'b', [blockedFrom.includes(nodeId) ? 'blockedPorts' : 'openPorts']: [8080] };
-        // An older agent also probes the ports that are opened on demand.
-        const portProbes = [probe, ...(hasPool ? [{ nodeId: 'b', blockedPorts: [30_000] }] : [])];
-        const closed = { service: 'web', openPorts: isListening ? [80] : [] };
+        const portProbes = [probe, ...(hasPool ? [{ nodeId: 'b', blockedPorts: [30_000, 30_001] }] : [])];
+        const closed = { service: 'web', openPorts: [...(isListening ? [80] : []), ...alsoOpen] };
         const audit = { portProbes, closedPorts: isListening && !hasPool ? [] : [closed] };
         const report: NodeReportInput = { nodeId, audit, flows: hasVisitors && nodeId === 'b' ? [visit] : [] };
         notified.reports.notify(decode('NodeReport', encode('NodeReport', report)));
@@ -108,6 +109,17 @@ test('ports that are opened on demand do not count as blocked, and hide no port 
   const hold = await start(t, { hasPool: true });
   assert.equal(await hold(120, {}), '');
   assert.match(await hold(120, { blockedFrom: ['a'] }), /^risk: node a cannot connect to b:8080[^\n]*$/);
+});
+
+test('a port of a range is blocked if it has a listener, even beside a closed port', async (t) => {
+  const hold = await start(t, { hasPool: true });
+  for (const isListening of [true, false])
+    assert.match(
+      await hold(120, { alsoOpen: [30_001], isListening }),
+      /^risk: node a cannot connect to b:30001[^\n]*$/,
+    );
+  await hold(20, {});
+  assert.equal(await hold(120, {}), '');
 });
 
 test('the cause is no firewall if the service has only internal networks', async (t) => {

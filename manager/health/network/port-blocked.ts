@@ -6,7 +6,6 @@ import { listSome } from '../../../proto/base/text/list-some.ts';
 import { portProblemOf } from '../../../proto/model/health/port-problem.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/services/task-status.ts';
-import { poolOf } from '../../../proto/model/network/on-demand-ports.ts';
 import { portsAt } from '../../../proto/model/network/port-range.ts';
 import { whyPortsAreUnreachable } from '../../../proto/model/network/unreachable-ports.ts';
 import type { View } from '../../store/index.ts';
@@ -15,7 +14,7 @@ import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import type { Facts } from '../facts/index.ts';
 import { auditMsMax } from '../facts/node-reports.ts';
 import { steady, tcpPortsOf, type PortState, type ServiceState } from '../facts/port-probes.ts';
-import { closedPortsOf, confirmMs, listenersOf } from './audit-checks.ts';
+import { closedPortsOf, confirmMs, listeningOf } from './audit-checks.ts';
 
 const kind = 'port-blocked';
 /** How late a visit may be reported that came before a port closed. */
@@ -41,16 +40,17 @@ export function portBlocked({ ports, nodes }: Facts): Check {
       if (service === undefined) return serviceRemoved;
       const state = ports.stateOf(id);
       if (tcpPortsOf(service).length === 0) return { state: 'removed', cause: 'the service publishes no TCP port' };
-      const reported = closedPortsOf(view, nodes, service).map(listenersOf);
-      // `port-closed` lists a service that does not listen.
-      if (state === undefined || reported.some((listeners) => portProblemOf(service, listeners, 0))) return covered;
-      if (!view.tasksOfService(id).some(isServing)) return covered;
+      if (state === undefined || !view.tasksOfService(id).some(isServing)) return covered;
       const stored = view.get('PROBLEM', `${kind}/${id}`);
       const wasProblem = stored !== undefined && stored.start.isRisk !== true;
-      // A port that is opened on demand can close at any time, so it is judged only while the tasks listen on all their ports.
-      const pool = poolOf(reported.length === 0 ? [] : tcpPortsOf(service));
-      const faults = faultsOf(view, service, state, { nowMs, wasProblem, pool });
-      const description = describe(view, service, faults);
+      const reported = closedPortsOf(view, nodes, service);
+      // A probe that fails for want of a listener says nothing about a firewall.
+      const openSets = reported.map(({ openPorts }) => new Set(openPorts));
+      const hasListener = (port: number): boolean => openSets.every((open) => open.has(port));
+      const description = describe(view, service, faultsOf(view, service, state, { nowMs, wasProblem, hasListener }));
+      // `port-closed` lists a service that does not listen.
+      if (description === undefined && reported.some((one) => portProblemOf(service, listeningOf(one), 0)))
+        return covered;
       if (description === undefined)
         return { state: 'ok', cause: 'the published ports can be reached', windowMs: auditMsMax };
       const delay = description.isRisk === true && { listDelayMs: confirmMs };
@@ -63,7 +63,7 @@ function faultsOf(
   view: View,
   service: Service,
   { ports, visits }: ServiceState,
-  { nowMs, wasProblem, pool }: { nowMs: number; wasProblem: boolean; pool: ReadonlySet<number> },
+  { nowMs, wasProblem, hasListener }: { nowMs: number; wasProblem: boolean; hasListener: (port: number) => boolean },
 ): Fault[] {
   const hosts = new Set(view.tasksOfService(service.id).flatMap((task) => (isServing(task) ? task.nodeId : [])));
   // Whether a node without a task accepts connections, and so may be where the visitors enter.
@@ -76,7 +76,7 @@ function faultsOf(
     const node = view.get('NODE', nodeId);
     const target = portsAt(tcpPortsOf(service), port)[0]?.targetPort;
     if (!isBlocked || nowMs >= atMs + auditMsMax || node?.status.state !== 'READY' || target === undefined) return [];
-    if (pool.has(target)) return [];
+    if (!hasListener(target)) return [];
     // Another node's answered probe has come the visitors' way, so it outweighs the node's own.
     const outside = ports.get(`${nodeId} ${port} false`);
     if (outside?.isBlocked === false && nowMs < outside.atMs + auditMsMax) return [];

@@ -1,9 +1,10 @@
 import { listSome } from '../../base/text/list-some.ts';
-import { optionsOf, type Listener, type Service } from '../index.ts';
+import { optionsOf, type Service } from '../index.ts';
 import { domainPortLabel } from '../routes/domain-labels.ts';
 import { portOfSpec } from '../routes/routes.ts';
-import { idlePortsOf } from '../network/on-demand-ports.ts';
-import { numbersOf, type PortRange } from '../network/port-range.ts';
+import type { Listening } from '../network/observation.ts';
+import { closedPorts, openPortsOf } from '../network/on-demand-ports.ts';
+import { hasTarget, type PortRange } from '../network/port-range.ts';
 
 export interface PortProblem {
   readonly text: string;
@@ -20,25 +21,26 @@ const portsShownMax = 5;
 const tcpRangesOf = ({ spec }: Pick<Service, 'spec'>): PortRange[] =>
   spec.ports.filter(({ protocol }) => protocol === 'TCP');
 
-export function publishedOf(service: Pick<Service, 'spec'>): number[] {
-  return tcpRangesOf(service).flatMap((port) => numbersOf(port, 'targetPort'));
+/** Whether a published TCP port leads to the container port `port`. */
+export function isPublished(service: Pick<Service, 'spec'>, port: number): boolean {
+  return tcpRangesOf(service).some((range) => hasTarget(range, port));
 }
 
-export function targetsOf(service: Pick<Service, 'spec'>): number[] {
-  return [...new Set(publishedOf(service).concat(portOfSpec(service.spec) ?? []))];
+export function hasTcpTargets(service: Pick<Service, 'spec'>): boolean {
+  return tcpRangesOf(service).length > 0 || portOfSpec(service.spec) !== undefined;
 }
 
 export function portProblemOf(
   service: Pick<Service, 'spec'>,
-  listeners: readonly Listener[],
+  listening: Listening,
   ageMs: number,
 ): PortProblem | undefined {
-  const targets = targetsOf(service);
-  const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map(({ port }) => port))];
-  const idle = idlePortsOf(tcpRangesOf(service), portOfSpec(service.spec), listeners);
-  const closed = targets.filter((port) => !open.includes(port) && !idle.has(port));
+  const domainPort = portOfSpec(service.spec);
+  const closed = closedPorts(tcpRangesOf(service), domainPort, listening);
   if (closed.length === 0) return undefined;
-  const local = closed.filter((target) => listeners.some(({ port }) => port === target));
+  const open = [...openPortsOf(listening.listeners)];
+  const bound = new Set(listening.listeners.map(({ port }) => port));
+  const local = closed.filter((port) => bound.has(port));
   if (local.length > 0) {
     const text = `it listens on ${portsText(local)} only at localhost in the container, which a published port cannot reach; make it listen on 0.0.0.0`;
     return { text, ports: closed, isCertain: true };
@@ -46,13 +48,14 @@ export function portProblemOf(
   const isCertain = ageMs >= startMsMax;
   const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
   const logs = `see \`tsctl service logs ${service.spec.name}\``;
-  const published = new Set(publishedOf(service));
-  const isLabelled = (port: number): boolean => !published.has(port) || port === optionsOf(service.spec).domain?.port;
+  const isLabelled = (port: number): boolean =>
+    !isPublished(service, port) || port === optionsOf(service.spec).domain?.port;
   const places = [
     ...(closed.some(isLabelled) ? [`the label ${domainPortLabel}`] : []),
-    ...(closed.some((port) => published.has(port)) ? ['the container port in `ports`'] : []),
+    ...(closed.some((port) => isPublished(service, port)) ? ['the container port in `ports`'] : []),
   ];
-  const advice = open.some((port) => !targets.includes(port)) ? `correct ${places.join(' and ')}, or ${logs}` : logs;
+  const hasOtherPort = open.some((port) => port !== domainPort && !isPublished(service, port));
+  const advice = hasOtherPort ? `correct ${places.join(' and ')}, or ${logs}` : logs;
   const subject = `nothing listens on container ${portsText(closed)}`;
   return {
     text: isCertain

@@ -139,3 +139,15 @@ export interface Listener {
   /** True if the port is bound to a loopback address, so that only programs in the same container can reach it. */
   readonly loopback: boolean;
 }
+
+/** `…/listeners?history=1`: what a container listens on now, and what it has listened on. */
+export interface Listening {
+  readonly listeners: readonly Listener[];
+  /** The ports on which the container has kept a listener, even if that is gone now. Empty while none is known. */
+  readonly lastingPorts: readonly number[];
+}
+
+/** Reads the response of `…/listeners?history=1`. An older agent ignores the parameter, and sends only the listeners. */
+export function toListening(response: Listening | Listener[]): Listening {
+  return Array.isArray(response) ? { listeners: response, lastingPorts: [] } : response;
+}

@@ -13,6 +13,10 @@ export interface ClosedPortsInput {
    */
   'openPorts'?: (number)[];
   'loopbackPorts'?: (number)[];
+  /**
+   * The ports on which the container has kept a listener, even if that is gone now. Empty while none is known.
+   */
+  'lastingPorts'?: (number)[];
 }
 
 export interface ClosedPorts {
@@ -26,4 +30,8 @@ export interface ClosedPorts {
    */
   'openPorts': (number)[];
   'loopbackPorts': (number)[];
+  /**
+   * The ports on which the container has kept a listener, even if that is gone now. Empty while none is known.
+   */
+  'lastingPorts': (number)[];
 }
