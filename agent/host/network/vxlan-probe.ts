@@ -79,6 +79,16 @@ export class VxlanProbe implements Disposable {
     await this.#run(new Burst(options), socketAddress(vtep, port), Buffer.alloc(0));
   }
 
+  /** Runs `bind` while the socket's ephemeral port is free, and then takes one that is left. Throws `EADDRINUSE` if there is none. */
+  yieldPort<T>(bind: () => T): T {
+    if (this.#socket === undefined) return bind();
+    closeSync(this.#socket);
+    this.#socket = undefined;
+    const result = bind();
+    this.#open();
+    return result;
+  }
+
   #run(burst: Burst, name: Buffer, data: Buffer): Promise<BurstResult> {
     return burst.run(
       () => sendTo(this.#open(), data, data.length, doNotWait, name, name.length),

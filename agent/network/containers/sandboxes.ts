@@ -81,7 +81,7 @@ export class Sandboxes {
     this.#options = options;
     this.#nameTables = new NameTables(model);
     this.#endpointAllocator = new EndpointAllocator(model);
-    this.#hostPorts = new HostPorts(context);
+    this.#hostPorts = new HostPorts(context, context.paths.peers);
     const encrypted = (): NetworkRecord[] =>
       [...model.networks.values()].filter((one) => isEncrypted(one, model.cluster()));
     this.#mtus = startReconciler(context, 'failed to update the MTU of a container', {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import type { PathHealth } from '../../../proto/model/index.ts';
-import { runOrThrow } from '../../host/index.ts';
+import { inNamespace, runOrThrow } from '../../host/index.ts';
 import { TestLab, eventually } from '../testing/lab.ts';
+import { testRequest, testTask } from '../testing/policies.ts';
 
 /* Needs root. Two hosts with an IPv6 data path; hosts.test.ts covers IPv4. The second has no agent, and ignores echo requests. */
 
@@ -45,6 +47,30 @@ after(() => lab.stop());
 
 test('a peer needs neither an agent nor ICMP to be measured', () =>
   expectPath({ nodeId: 'node2', state: 'up', loss: 0, mtu: 1500 }));
+
+test("a container may publish the UDP port that the probes' socket has, but not every port that it could move to", async () => {
+  const host = lab.hosts[0] ?? assert.fail();
+  const sockets = inNamespace(host.namespace, () => readFileSync('/proc/thread-self/net/udp6', 'utf8'));
+  // The probes' socket is the only one that is bound to the host's address, which ends in `::2`.
+  const port = Number.parseInt(/^ *\d+: \w{24}02000000:(\w+)/m.exec(sockets)?.[1] ?? assert.fail(sockets), 16);
+  const setUp = (count: number) =>
+    host.call('setUp', {
+      ...testRequest(testTask('media', { host: 1, number: 11 })),
+      attachments: [{ network: 'bridge', aliases: [] }],
+      ports: Array.from({ length: count }, (_, at) => ({
+        protocol: 'udp' as const,
+        hostIp: '',
+        hostPort: port + at,
+        containerPort: 80 + at,
+      })),
+    });
+  const setEphemeralPorts = (range: string): void =>
+    inNamespace(host.namespace, () => writeFileSync('/proc/sys/net/ipv4/ip_local_port_range', range));
+  setEphemeralPorts(`${port} ${port + 9}`);
+  await assert.rejects(setUp(10), /leave the host no ephemeral port/);
+  assert.equal((await setUp(9)).ports.length, 9);
+  setEphemeralPorts('32768 60999');
+});
 
 test('an MTU black hole is repaired over IPv6', async () => {
   await shell(lab.router, 'ip6tables -A FORWARD -m length --length 1441: -j DROP');

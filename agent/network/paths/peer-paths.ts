@@ -132,6 +132,11 @@ export class PeerPaths implements Disposable {
     }
   }
 
+  /** Runs `bind` without the probes' UDP socket in its way, because that socket's port may be in a range that a container publishes. */
+  yieldPort<T>(bind: () => T): T {
+    return this.#probe === undefined ? bind() : this.#probe.yieldPort(bind);
+  }
+
   #tunnel(): EncryptedTunnel | undefined {
     const { tunnel, namespace } = this.#wireguard;
     return tunnel === undefined || namespace === undefined ? undefined : { ...tunnel, namespace };

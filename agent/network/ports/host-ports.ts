@@ -3,6 +3,7 @@ import type { Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { KernelError, openSocket } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
+import type { PeerPaths } from '../paths/peer-paths.ts';
 import { relayTcp, relayUdp, type Relay } from './relay.ts';
 import type { PortBinding } from '../types.ts';
 
@@ -18,10 +19,12 @@ const attemptsMax = 30;
  */
 export class HostPorts {
   readonly #context: BaseContext;
+  readonly #probes: Pick<PeerPaths, 'yieldPort'>;
   readonly #relays = new Map<string, readonly Relay[]>();
 
-  constructor(context: BaseContext) {
+  constructor(context: BaseContext, probes: Pick<PeerPaths, 'yieldPort'>) {
     this.#context = context;
+    this.#probes = probes;
   }
 
   /** Reserves all ports or none, and returns them with the host ports that were chosen. */
@@ -31,13 +34,21 @@ export class HostPorts {
     const { model, clock } = this.#context;
     const sockets: OpenSocket[] = [];
     try {
-      const reserved = ports.map((port) => reservePort(port, sockets));
+      const bind = (): PortBinding[] => ports.map((port) => reservePort(port, sockets));
+      const reserved = ports.some(({ protocol }) => protocol === 'udp') ? this.#probes.yieldPort(bind) : bind();
       const relays = sockets.map((socket) => relay(socket, () => model.gatewayAddresses(containerId), clock));
       this.#relays.set(containerId, relays);
       return reserved;
     } catch (error) {
       for (const { descriptor } of sockets) closeSync(descriptor);
-      throw error;
+      // `reservePort` explains its own conflicts, so this one is the probes'.
+      if (!isInUse(error)) throw error;
+      const cause = 'the published udp ports would leave the host no ephemeral port';
+      throw new AppError(
+        'failedPrecondition',
+        `${cause}; publish fewer of those in net.ipv4.ip_local_port_range`,
+        error,
+      );
     }
   }
 
@@ -109,8 +120,10 @@ function bindAll(
 const isWithoutIpv6 = (error: unknown): boolean =>
   error instanceof KernelError && ['EAFNOSUPPORT', 'EADDRNOTAVAIL'].includes(error.errno);
 
+const isInUse = (error: unknown): boolean => error instanceof KernelError && error.errno === 'EADDRINUSE';
+
 function inUseError({ hostIp, hostPort, protocol }: PortBinding, error: unknown): unknown {
-  if (!(error instanceof KernelError) || error.errno !== 'EADDRINUSE') return error;
+  if (!isInUse(error)) return error;
   // Keep the wording of this message, because Docker clients look for it.
   const message = `Bind for ${hostIp === '' ? '0.0.0.0' : hostIp}:${hostPort} failed: port is already allocated`;
   return new AppError(

@@ -137,7 +137,7 @@ test("one busy port refuses a container's whole range, and leaves the other port
   const other = createSocket('udp4').bind(20_005, hostIp).unref();
   await once(other, 'listening');
   // A reservation of UDP ports over IPv4 has no relay, which alone uses the context.
-  const ports = new HostPorts({} as BaseContext);
+  const ports = new HostPorts({} as BaseContext, { yieldPort: (bind) => bind() });
   t.after(() => ports.release('second'));
   assert.throws(() => ports.reserve('first', bindings), /127\.0\.0\.83:20005 failed: port is already allocated/);
   await once(other.close(), 'close');
