@@ -84,8 +84,19 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await on('h2', `iptables -D ${rule}`);
   });
 
+  it("does not join a host inside an overlay's subnet, and gives a remedy that frees the subnet", async () => {
+    await client('network create --driver overlay --subnet 10.213.0.0/24 shared');
+    // The host keeps this address, so the next test shows that the remedy lets it join.
+    await on('h2', 'ip link add lan type bridge; ip link set lan up; ip address add 10.213.0.200/24 dev lan');
+    const output = await client('machine add root@h2', 1);
+    const advice = /error: addresses: 10.213.0.0\/24 on lan overlaps network shared (.*)/.exec(output)?.[1];
+    // The network has no service to move. `address-ranges.test.ts` follows that step.
+    for (const [, line = ''] of (advice ?? assert.fail(output)).matchAll(/`tsctl (.*?)`/g))
+      if (!line.endsWith(' SERVICE')) await client(line);
+  });
+
   it('adds a manager', async () => {
-    assert.doesNotMatch(await client('machine add --role manager root@h2'), /already|reachability/);
+    assert.doesNotMatch(await client('machine add --role manager root@h2'), /already|reachability|overlaps/);
     assert.match(await client('machine ls'), /^h2 +Ready +manager .* root@h2/m);
     assert.equal(await client("machine ssh h2 'uname -n; exit 7'", 7), 'h2\n');
     const report = await client('doctor');
