@@ -108,6 +108,22 @@ test('running containers get the MTU of a smaller host that joins', async () => 
   await sharesMtu(1400);
 });
 
+test("a kernel that ignores a broadcast route's MTU loses only the broadcasts with a size between the two MTUs", async (t) => {
+  const [from, to] = [box(1, 1), box(1, 2)];
+  const route = await sh(from.path, 'ip route show table local 10.1.0.255');
+  const replace = (text: string): Promise<string> => sh(from.path, `ip route replace table local ${text}`);
+  t.after(() => replace(route));
+  // `__mkroute_output` of such a kernel drops a broadcast route's metrics, so the route acts as if it had no MTU.
+  await replace(route.replace(/ mtu 1400\b/, ''));
+  const arrived: number[] = [];
+  const note = ({ length }: Buffer): number => arrived.push(length);
+  to.ipv4.on('message', note);
+  t.after(() => to.ipv4.off('message', note));
+  for (const bytes of [1372, 1373, 1472, 1473, 4000]) from.ipv4.send(randomBytes(bytes), 80, '10.1.0.255');
+  await carries(from, to, '10.1.0.255', { sizes: [100] });
+  assert.deepEqual(arrived, [1372, 1473, 4000, 100]);
+});
+
 test('encryption lowers the MTU alike on both hosts', { skip }, async () => {
   await announce([1500, 1450], true);
   await sharesMtu(1320);
