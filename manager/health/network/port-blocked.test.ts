@@ -16,14 +16,14 @@ interface State {
 }
 
 /** Runs `web` on node b with the published port 8080, and returns a function that keeps a state up and lists what it causes. */
-async function start(t: TestContext, { isInternal = false, hasPool = false } = {}) {
+async function start(t: TestContext, { isInternal = false, hasPool = false, capAdd = [] as string[] } = {}) {
   const notified = await startWithNodes(t);
   const { store, clock } = notified;
   await store.update((tx) => {
     const site = { protocol: 'TCP', mode: 'INGRESS', publishedPort: 8080, targetPort: 80 } as const;
     const ports = [site, ...(hasPool ? [{ ...site, publishedPort: 30_000, targetPort: 30_000, count: 10 }] : [])];
     tx.create('NETWORK', { id: 'n', spec: { name: 'back', internal: isInternal } });
-    const spec = { name: 'web', replicas: 1, ports, task: { networks: [{ network: 'n' }] } };
+    const spec = { name: 'web', replicas: 1, ports, task: { container: { capAdd }, networks: [{ network: 'n' }] } };
     tx.create('SERVICE', { id: 'web', specVersion: 1, spec, ports });
     const status = { state: 'RUNNING', healthy: true, atMs: clock.now() } as const;
     tx.create('TASK', {
@@ -64,6 +64,12 @@ async function start(t: TestContext, { isInternal = false, hasPool = false } = {
     return [...seen].join('\n');
   };
 }
+
+test("a service that may change its container's routes is a suspect too", async (t) => {
+  const hold = await start(t, { capAdd: ['NET_ADMIN'] });
+  await hold(60, { hasVisitors: true });
+  assert.match(await hold(70, { blockedFrom: ['a'] }), /, or the routes or the firewall that the service sets/);
+});
 
 test('a port that closes is a problem if its steady visitors stop, and ends when it opens', async (t) => {
   const hold = await start(t);

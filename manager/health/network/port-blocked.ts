@@ -107,6 +107,9 @@ function describe(view: View, service: Service, faults: readonly Fault[]): Descr
   const symptom = `node ${from} cannot connect to ${fromId === nodeId ? `its own port ${port}` : `${host}:${port}`}`;
   const taskNodeIds = view.tasksOfService(service.id).flatMap((task) => (isServing(task) ? task.nodeId : []));
   const ruledOut = whyPortsAreUnreachable(service, (id) => view.get('NETWORK', id));
+  const { capAdd, privileged } = service.spec.task.container;
+  const hasOwnRules = privileged || capAdd.some((one) => /^(CAP_)?NET_ADMIN$|^ALL$/i.test(one));
+  const inside = hasOwnRules ? ', or the routes or the firewall that the service sets in its own container' : '';
   return {
     object: name,
     title: `a published port of service ${name} cannot be reached on ${listSome(names, 3)}`,
@@ -114,7 +117,7 @@ function describe(view: View, service: Service, faults: readonly Fault[]): Descr
       ruledOut ??
       (harm === undefined
         ? `${symptom}; whether visitors can is unknown, because a firewall may close ${port}/tcp only to the nodes`
-        : `${symptom}, and ${harm}; a firewall may block ${port}/tcp`),
+        : `${symptom}, and ${harm}; a firewall may block ${port}/tcp${inside}`),
     remedy:
       ruledOut === undefined
         ? suggest('network trace', from, `${host}:${port}`)
