@@ -103,3 +103,14 @@ test('a fault that every host has marks every host', () => {
   const faults = [decode('OpenProblem', encode('OpenProblem', { title: 'drift', nodeIds }))];
   assert.equal(draw({}, { entries: [], faults }).match(/^✗ h\d+/gm)?.length, 20);
 });
+
+test("a host's many ports are wrapped within its box", () => {
+  const host = hostOf(1, 0);
+  const publishedPorts = numbers.map((number) => ({ protocol: 'tcp', hostIp: '', port: 1000 * number, targets: [] }));
+  const topology = { hosts: [{ ...host, seen: { ...host.seen, publishedPorts, paths: [] } }], services: {} };
+  const boxed = drawTopology(topology, { columns: 80, paint: (_color, text) => text, traffic: [] }).filter((line) =>
+    line.startsWith('│'),
+  );
+  assert.match(boxed.join(), /ports 1000.*20000/);
+  assert.ok(boxed.every(({ length }) => length <= 80));
+});

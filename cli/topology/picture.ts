@@ -39,7 +39,7 @@ export interface PictureOptions {
   readonly listed?: { readonly entries: readonly string[]; readonly faults: readonly OpenProblem[] } | undefined;
 }
 
-const drawnMax = { hosts: 8, containers: 60, backends: 8 };
+const drawnMax = { hosts: 8, containers: 60, backends: 8, portsWidth: 44 };
 
 /** Whether the boxes would fill several screens, so that a terminal should get a summary. */
 export function isLarge({ hosts }: Topology): boolean {
@@ -60,7 +60,7 @@ export function drawTopology(
   // Count a host's measured faults only if the list has none for it, because both usually describe the same fault.
   const problems = [...ofList, ...measured.filter(({ host }) => !ofList.some((one) => one.host === host))];
   const boxOf = (host: Host): Box =>
-    drawHost(host, problems.filter((problem) => problem.host === host.name).length, networks, paint);
+    drawHost(host, problems.filter((problem) => problem.host === host.name).length, networks, layout);
   const hosts = topology.hosts.toSorted((a, b) => byNumber(a.name, b.name));
   const notes = [
     ...(topology.atMs === undefined ? drawPaths(topology) : []),
@@ -91,7 +91,8 @@ interface Box {
   readonly lines: readonly string[];
 }
 
-function drawHost(host: Host, problemCount: number, networks: readonly ClusterNetwork[], paint: Paint): Box {
+function drawHost(host: Host, problemCount: number, networks: readonly ClusterNetwork[], layout: Layout): Box {
+  const { paint, namesAllBackends: isPiped } = layout;
   const seen = observationOf(host);
   const name = `${host.name} ${seen?.vtep || host.address}`;
   const title = problemCount === 0 ? name : paint('red', `✗ ${name}`);
@@ -106,7 +107,7 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
   const lines = [
     ...own,
     ...loose.sort(byNumber),
-    ...(ports.length === 0 ? [] : [`ports ${ports.join(' ')}`]),
+    ...(ports.length === 0 ? [] : hang(`ports ${ports.join(' ')}`, isPiped ? Infinity : drawnMax.portsWidth)),
     ...broken,
   ];
   return { title, lines: lines.length === 0 ? ['no containers'] : lines };

@@ -76,7 +76,9 @@ export function deniedPaths({ agents, workloads, hosts }: CheckContext): ProbePa
         // Consider only one task of each peer service.
         const some = [
           ...new Map(
-            group.flatMap((peer) => (peer === own ? [] : [[serviceOf(peer.container), peer] as const])),
+            group.flatMap((peer) =>
+              peer.containerId === own.containerId ? [] : [[serviceOf(peer.container), peer] as const],
+            ),
           ).values(),
         ];
         choose(

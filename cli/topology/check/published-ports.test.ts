@@ -12,6 +12,7 @@ async function check(
   t: TestContext,
   count: number,
   answer: (target: ProbeTarget) => Partial<ProbeResult>,
+  messages: string[] = [],
 ): Promise<{ summary: string; requests: number }> {
   const host = fakeHost('a');
   const port = { protocol: 'tcp', hostIp: '', targets: ['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80'] };
@@ -21,7 +22,8 @@ async function check(
     targets.map((target) => ({ outcome: 'answered', tookMs: 1, localPort: 1, ...answer(target) })),
   );
   const context = { agents, schedule: new Schedule(), workloads: noWorkloads, hosts: ['a'] };
-  const { summary } = await checkPublishedPorts(context);
+  const { summary, findings } = await checkPublishedPorts(context);
+  messages.push(...findings.map(({ message }) => message));
   return { summary: summary.replace(/ accept.*/, ''), requests: mock.callCount() };
 }
 
@@ -54,6 +56,13 @@ test('a refusal in a range is a fault only if the port has had a lasting listene
   };
   assert.match(await findingsWith([8080]), /^(untested: .*\n)*untested: .* opened on demand: 8081-8082\/tcp$/);
   assert.match(await findingsWith([8080, 8081, 8082]), /^problem: port 8081 on a: .*\nproblem: port 8082 on a: /);
+});
+
+test('a port that is too many to trace is not said to fail between hosts if it refuses its own host', async (t) => {
+  const messages: string[] = [];
+  t.mock.method(FakeAgents.prototype, 'probe', async () => ({ outcome: 'refused', tookMs: 1, localPort: 1 }));
+  await check(t, 10, () => ({ outcome: 'refused' }), messages);
+  assert.match(messages.at(-1) ?? '', /^port 10 on a refuses even a itself/);
 });
 
 test('ports that were late once are no fault, also if they are too many to trace', async (t) => {

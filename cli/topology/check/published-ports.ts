@@ -250,8 +250,8 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
   );
   const about = service === undefined ? {} : { serviceId: service.id };
   const local = client === host ? address : localAddress(agents.topology, host, address);
-  const worksLocally = async (): Promise<boolean> =>
-    passes(test, (await agents.probe(hostEndpoint(host), { address: local, port })).outcome);
+  const localOutcome = async (): Promise<ProbeResult['outcome']> =>
+    (await agents.probe(hostEndpoint(host), { address: local, port })).outcome;
   const trace = async (from: string, to: string): Promise<Trace | undefined> =>
     (await followAll(agents, pathTo(agents.topology, hostEndpoint(from), to), port)).find(
       ({ reason, cause }) => reason !== undefined && (cause !== 'listener' || test.demand === undefined),
@@ -262,8 +262,13 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
     if (!shouldTrace) {
       // Test the port once more, because a busy host may only have answered late.
       if ((await failingTests(context, client, [test])).length === 0) return undefined;
-      const message = `${subject} does not answer ${client}; run ${command('network', 'trace', client, `${host}:${port}`)}`;
-      return { level: (await worksLocally()) ? 'warning' : 'problem', message, ...about };
+      const outcome = await localOutcome();
+      const isWorking = passes(test, outcome);
+      const symptom = isWorking
+        ? `does not answer ${client}`
+        : `${outcome === 'refused' ? 'refuses' : 'does not answer'} even ${host} itself`;
+      const message = `${subject} ${symptom}; run ${command('network', 'trace', client, `${host}:${port}`)}`;
+      return { level: isWorking ? 'warning' : 'problem', message, ...about };
     }
     let result = await trace(client, address);
     if (result === undefined) return undefined;
@@ -272,7 +277,7 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
     const isFiltered =
       (result.cause === 'underlay' && result.stations[1]?.there === 'missed' && client !== host) ||
       result.cause === 'user-rule';
-    if (isFiltered && (await worksLocally()))
+    if (isFiltered && passes(test, await localOutcome()))
       return { level: 'warning', message: `${subject} answers only the host itself, not ${client}: ${result.reason}` };
     if (isFiltered) result = await trace(host, local);
     if (result === undefined) return undefined;

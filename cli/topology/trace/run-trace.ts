@@ -89,7 +89,7 @@ function attemptsFor(before: Workloads, now: Workloads, involved: readonly strin
 }
 
 /** Resolves a trace source that matches no container to a node. Throws `notFound`, with the cause, if it is not a node either. */
-function findHostSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {
+export function findHostSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {
   const host = findHost(topology, reference);
   if (host !== undefined) return hostEndpoint(host.name);
   const service = workloads.services.find(({ spec }) => spec.name === reference);
@@ -106,6 +106,10 @@ function findHostSource(topology: Topology, workloads: Workloads, reference: str
   const inStack = workloads.services.find(({ spec }) => spec.name.endsWith(`_${reference}`))?.spec.name;
   const close = service === undefined ? (inStack ?? closestWord(reference, names)) : undefined;
   const guess = close === undefined ? 'see `tsctl network topology`' : `did you mean "${close}"?`;
+  const isHostNetwork = (id: string): boolean =>
+    workloads.networks.some((one) => one.id === id && one.spec.driver === 'host');
+  if (service?.spec.task.networks.some(({ network }) => isHostNetwork(network)) && !noHealthyTask(workloads, service))
+    throw new AppError('notFound', `service ${reference} uses its node's network, so trace from that node`);
   // An older agent does not report its sidecars.
   const owner = networkOwnerOf(workloads.services, reference);
   const hint = owner === reference ? guess : `${sharesNetwork(reference, owner)}, so trace from that`;
