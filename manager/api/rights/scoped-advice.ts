@@ -2,14 +2,23 @@
 import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
+import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { View } from '../../store/index.ts';
 import { replacementRefusals } from './request-refusals.ts';
 
 /** Returns the entry with a command that the scope allows. The remedy keeps only its kind, because names are concealed only in sentences. */
 export function withAllowedAdvice(view: View, scope: CredentialScope, entry: OpenProblemInput): OpenProblemInput {
-  const allowed = withAllowedRotation(view, scope, entry);
+  const allowed = withAllowedRotation(view, scope, withoutNetworkCommand(view, entry));
   const { kind = '', losesData = false } = { ...allowed.remedy };
   return { ...allowed, remedy: { kind, losesData } };
+}
+
+/** The network commands read the whole cluster, so the reader gets the service's log instead. */
+function withoutNetworkCommand(view: View, entry: OpenProblemInput): OpenProblemInput {
+  const { object = '', remedy: own, cause, command } = entry;
+  if (own?.kind?.startsWith('network ') !== true || view.byName('SERVICE', object) === undefined) return entry;
+  const remedy = logsRemedy(object);
+  return { ...entry, cause: `${cause}; an admin can run \`${command}\``, command: commandOf(remedy), remedy };
 }
 
 /** Leaves the undoing of a rotation to an admin if the scope does not allow it, as for a granted secret, and suggests a look at the tasks. */

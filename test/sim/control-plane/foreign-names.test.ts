@@ -213,6 +213,7 @@ for (const { name, create } of neighbours) {
 
     await report({ flows: [refused] });
     await expect('service shop_web cannot connect to NAME:6379', 'tsctl network trace shop_web NAME:6379');
+    assert.match(await deployer('status'), /an admin can run[^]*run: tsctl service logs --tail 50 shop_web/);
     await report({
       flows: [refused, { ...call, connections: 0, denial: { rule: `allow-from of ${name}`, attempts: 5 } }],
     });
