@@ -3,7 +3,7 @@ import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { virtualServices, type VirtualService } from './balancer/balancer-plan.ts';
-import { families, type Family } from './ip.ts';
+import { canonical, families, isAddress, type Family } from './ip.ts';
 import { MultiIndex } from './multi-index.ts';
 import { preferReachable } from './paths/dead-links.ts';
 
@@ -40,6 +40,12 @@ export class NetworkIndex {
   readonly readyByAlias = new MultiIndex<NetworkEndpoint>(({ aliases, ready }) => (ready ? lowerCase(aliases) : []));
   readonly servicesByName = new MultiIndex<NetworkService>(({ name, aliases }) => lowerCase([name, ...aliases]));
   readonly servicesByAddress = new MultiIndex<NetworkService>(addressesOf);
+  readonly servicesByStaticAddress = new MultiIndex<NetworkService>((service) =>
+    families
+      .map((family) => staticAddressOf(service, family))
+      .filter(isAddress)
+      .map(canonical),
+  );
   readonly #byAddress = new MultiIndex<NetworkEndpoint>(addressesOf);
   readonly #byService = new MultiIndex<NetworkEndpoint>(({ serviceId }) => [serviceId]);
   readonly #ready = new MultiIndex<NetworkEndpoint>(({ ready, serviceId }) => (ready ? [serviceId] : []));
@@ -256,7 +262,8 @@ export class NetworkIndex {
     const before = this.services.get(id);
     if (isEqual(before, after)) return;
     store(this.services, id, after);
-    for (const index of [this.servicesByName, this.servicesByAddress]) index.replace(before, after);
+    for (const index of [this.servicesByName, this.servicesByAddress, this.servicesByStaticAddress])
+      index.replace(before, after);
     this.#staleServiceIds.add(id);
   }
 }

@@ -8,6 +8,7 @@ import { bind, receiveFrom, sendTo, setOption, setsockopt, socketCall } from './
 const packetSocket = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
 const allProtocols = 3;
 const filterOption = { level: 1, option: 26 };
+const bypassOption = { level: 263, name: 20 };
 const forceReceiveBuffer = 33;
 const queueBytes = 2 << 20;
 const outgoingType = 4;
@@ -22,6 +23,10 @@ export interface PacketCondition {
   readonly value: number;
   readonly mask?: number;
 }
+
+/** The offset at which a filter reads the index of the packet's interface. */
+const deviceIndexAt = 0xffff_f008;
+export const isOnDevice = (index: number): PacketCondition => ({ at: deviceIndexAt, size: 4, value: index });
 
 /** A packet that a device received or sent. */
 export interface CapturedPacket {
@@ -67,6 +72,11 @@ export function linkLayerAddress(etherType: number): Buffer {
   address.writeUInt16LE(packetSocket.domain);
   address.writeUInt16BE(etherType, 2);
   return address;
+}
+
+/** Hands a packet socket's frames straight to the driver, past the interface's tc filters and queue. */
+export function bypassQdisc(descriptor: number): void {
+  setOption(descriptor, bypassOption.level, bypassOption.name);
 }
 
 /** Sends a packet on a packet socket. A failure counts as packet loss. */

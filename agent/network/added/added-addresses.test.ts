@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
-import { runOrThrow, ArpSocket, NeighbourDiscoverySocket, Netlink } from '../../host/index.ts';
-import { FrameSocket } from '../../host/network/frame-socket.ts';
+import { runOrThrow, ArpSocket, NeighbourDiscoverySocket, Netlink, FrameSocket, PacketTap } from '../../host/index.ts';
 import { readLink } from '../namespaces/kernel.ts';
+import { overlayBridgeMac } from '../namespaces/overlay-plan.ts';
 import { TestLab, ask, eventually, type TestHost } from '../testing/lab.ts';
 import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
-import { claimFrames } from './added-addresses.ts';
-import { encodeClaim } from './claims.ts';
+import { claimFrames, encodeClaim } from './claims.ts';
 
-/* Needs root. Three hosts with a client each. Hosts 1 and 2 also have a server, which answers on all of its addresses. */
+/*
+ * Needs root. Three hosts with a client each. Hosts 1 and 2 also have a server, which answers on all of its addresses. Only `two` has
+ * CAP_NET_ADMIN, and `one` has had a sidecar with it.
+ */
 
 const lab = new TestLab();
 const one = testTask('one', { host: 1, number: 11 });
@@ -17,6 +19,8 @@ const two = testTask('two', { host: 2, number: 12 });
 const clients = [1, 2, 3].map((number) => testTask(`client${number}`, { host: number, number: 20 + number }));
 const tasks = [one, two, ...clients];
 const idle = { id: 'idle', name: 'idle', aliases: [], mode: 'VIP' as const, ipv4: '10.1.0.2', ipv6: 'fd01::2' };
+const compose = { containerName: 'stopped-1', global: false, staticIpv4: '10.1.0.3', staticIpv6: 'fd01:0::3' };
+const stopped = { ...idle, id: 'stopped', name: 'stopped', ipv4: '', ipv6: '', compose };
 const shared = ['10.1.0.200', 'fd01::200'];
 const boxes = new Map<string, string>();
 
@@ -28,7 +32,7 @@ const sh = async (networkNamespace: string, script: string): Promise<string> =>
   (await runOrThrow('sh', ['-ec', script], { networkNamespace })).stdout;
 
 async function spread(endpoints = tasks): Promise<void> {
-  const state = { ...testState('net1', endpoints), services: [idle] };
+  const state = { ...testState('net1', endpoints), services: [idle, stopped] };
   await Promise.all(lab.hosts.map((each) => each.call('applyNetwork', testNetwork(1), state)));
 }
 
@@ -76,11 +80,24 @@ before(async () => {
   await lab.start(3);
   await Promise.all(lab.hosts.map((each) => each.call('applyNodes', [1, 2, 3].map(testNode))));
   await spread();
-  for (const task of tasks) boxes.set(task.id, (await hostOf(task).call('setUp', testRequest(task))).namespacePath);
+  for (const task of tasks) {
+    const request = { ...testRequest(task), ownMaster: task === two };
+    boxes.set(task.id, (await hostOf(task).call('setUp', request)).namespacePath);
+  }
+  const sidecar = { containerId: 'sidecar', mode: 'container', joins: one.id, attachments: [] } as const;
+  await host(1).call('setUp', { ...testRequest(one), ...sidecar });
+  await host(1).call('tearDown', sidecar.containerId);
   for (const task of [one, two]) await lab.serve(box(task), 80, task.serviceId);
 });
 
 after(() => lab.stop());
+
+test('only the containers that can add an address are watched', async () => {
+  // The column `Groups` has RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR.
+  const isWatched = async (task: NetworkEndpoint): Promise<boolean> =>
+    (await sh(box(task), 'cat /proc/net/netlink')).includes(' 00000110 ');
+  assert.deepEqual(await Promise.all(tasks.map(isWatched)), [true, true, false, false, false]);
+});
 
 test('an added address answers on every host, and follows when it moves there and back', async () => {
   await change(one, 'add');
@@ -139,11 +156,14 @@ test('it is not used while the network enforces a policy', async () => {
 });
 
 test("the address of a task, a service or the gateway is not taken over, also on the container's own host", async () => {
-  const taken = [two.ipv4, two.ipv6, idle.ipv4, idle.ipv6, '10.1.0.1', 'fd01::1'];
+  const taken = [two.ipv4, two.ipv6, idle.ipv4, idle.ipv6, '10.1.0.3', 'fd01::3', '10.1.0.1', 'fd01::1'];
   const neighbour = clients[0] ?? assert.fail();
   await assertAnswers('two', [two.ipv4, two.ipv6]);
   await change(one, 'add', taken);
   await announce(one, taken);
+  await eventually(async () => assert.match(await filtersOn(1), /bpf/));
+  // The first bandwidth limit replaces the bridge port.
+  await host(1).call('limitBandwidth', one.id, { inboundBitsPerSecond: 1e9 });
   await eventually(async () => assert.match(await filtersOn(1), /bpf/));
   await assertAnswers('two', [two.ipv4, two.ipv6]);
   await announce(one, taken);
@@ -162,22 +182,27 @@ test("the address of a task, a service or the gateway is not taken over, also on
   await eventually(async () => assert.equal(await filtersOn(1), ''));
 });
 
-test('a claim counts only for a free address and a known endpoint', async () => {
-  using netlink = Netlink.open(overlayOf(1));
-  const { index } = await readLink(netlink, 'vx1');
-  using socket = new FrameSocket(overlayOf(1), claimFrames.etherType, () => undefined);
-  const claim = (address: string, endpointId = one.id): Buffer => encodeClaim({ address, endpointId, isHeld: true });
-  const invalid = [
-    claim(two.ipv4),
-    claim(idle.ipv4),
-    claim('10.1.0.201', 'unknown'),
-    claim('10.1.0'),
-    Buffer.alloc(1000),
-  ];
-  for (const payload of [...invalid, claim('10.1.0.202')]) socket.send(index, claimFrames.group, payload);
-  const entries = (): Promise<string> =>
-    sh(overlayOf(3), `ip -4 neighbour show dev vx0 | grep ${one.mac} | cut -d' ' -f1 | sort`);
-  await eventually(async () => assert.equal(await entries(), `${one.ipv4}\n10.1.0.202\n`));
+test('a claim counts only from an agent, and only for a free address and a known endpoint', async () => {
+  const claim = (address: string, endpointId = two.id): Buffer => encodeClaim({ address, endpointId, isHeld: true });
+  const send = async (path: string, device: string, macs: string[], payloads: Buffer[]): Promise<void> => {
+    using netlink = Netlink.open(path);
+    const { index } = await readLink(netlink, device);
+    using socket = new FrameSocket(path, claimFrames.etherType, () => undefined);
+    for (const mac of macs) for (const payload of payloads) socket.send(index, mac, payload);
+  };
+  const forged = claim('10.1.0.203');
+  using tap = new PacketTap(overlayOf(3), [[]]);
+  const destinations = [claimFrames.group, overlayBridgeMac, 'ff:ff:ff:ff:ff:ff', '01:80:c2:00:00:00'];
+  await send(box(one), 'eth0', destinations, [forged]);
+  const invalid = [two.ipv4, idle.ipv4, compose.staticIpv4, '10.1.0'].map((address) => claim(address));
+  const payloads = [...invalid, claim('10.1.0.201', 'unknown'), Buffer.alloc(1000), claim('10.1.0.202')];
+  await send(overlayOf(2), 'vx1', [claimFrames.group], payloads);
+  for (const number of [1, 3]) {
+    const entries = (): Promise<string> =>
+      sh(overlayOf(number), `ip -4 neighbour show dev vx0 | grep ${two.mac} | cut -d' ' -f1 | sort`);
+    await eventually(async () => assert.equal(await entries(), `${two.ipv4}\n10.1.0.202\n`));
+  }
+  assert.ok(!tap.read().some(({ packet }) => packet.includes(forged)));
 });
 
 test('it works on an encrypted network, and ends with its container', async () => {

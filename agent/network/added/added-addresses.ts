@@ -5,17 +5,16 @@ import { carriesMulticast, floodDevice } from '../multicast/flood-plan.ts';
 import { readLinkIndex } from '../namespaces/kernel.ts';
 import { endpointsOf, type NetworkRecord } from '../records.ts';
 import { startReconciler } from '../start-reconciler.ts';
-import { Claims, claimPeriodMs, decodeClaim, encodeClaim, isAllocated, type Claim } from './claims.ts';
+import { Claims, claimFrames, claimPeriodMs, decodeClaim, encodeClaim, isAllocated, type Claim } from './claims.ts';
 import { LocalInterface } from './local-interface.ts';
-
-/** IEEE 802's first EtherType for local use, and its group for the nearest bridge. No bridge forwards that group to or from a container. */
-export const claimFrames = { etherType: 0x88b5, group: '01:80:c2:00:00:0e' };
+import type { NetAdmins } from './net-admins.ts';
 
 /** Leads the traffic for the addresses that containers add on one overlay network to those containers. README.md describes how. */
 export class AddedAddresses {
   readonly #context: BaseContext;
   readonly #network: NetworkRecord;
   readonly #path: string;
+  readonly #netAdmins: NetAdmins;
   /** Absent if the network's layout has no way to reach all hosts. */
   readonly #socket: FrameSocket | undefined;
   readonly #reconciler: Reconciler;
@@ -27,22 +26,29 @@ export class AddedAddresses {
   /** Whether a container here has an added address. */
   #isInUse = false;
 
-  constructor(context: BaseContext, network: NetworkRecord, overlayPath: string) {
+  constructor(context: BaseContext, network: NetworkRecord, overlayPath: string, netAdmins: NetAdmins) {
     const { changes } = context.model;
     this.#context = context;
     this.#network = network;
     this.#path = overlayPath;
+    this.#netAdmins = netAdmins;
     const onFrame = (payload: Buffer): void => this.#hear([decodeClaim(payload) ?? []].flat());
     if (carriesMulticast(network)) this.#socket = new FrameSocket(overlayPath, claimFrames.etherType, onFrame);
     const isUsed = (): boolean => this.#isInUse || this.#claims.addresses().length > 0;
     this.#reconciler = startReconciler(context, 'failed to follow the addresses that containers have added', {
       inputs: [
         changes.sandbox.filter(({ containerId }) => this.#follow(containerId)),
+        netAdmins.changes.filter((containerId) => this.#follow(containerId)),
         changes.state.filter(({ networkId }) => networkId === network.id && isUsed()),
       ],
       reconcile: (signal) => this.#reconcile(signal),
     });
     for (const { request } of context.model.sandboxesOn(network.id)) this.#follow(request.containerId);
+  }
+
+  /** Call this when the overlay's interfaces may have been replaced. The socket's filter and the ports' filters refer to them. */
+  checkLinks(): void {
+    this.#reconciler.markDirty();
   }
 
   stop(): void {
@@ -54,7 +60,7 @@ export class AddedAddresses {
   /** Starts or stops watching a container, and returns whether it did. */
   #follow(containerId: string): boolean {
     const { model, clock } = this.#context;
-    const sandbox = model.sandboxes.get(containerId);
+    const sandbox = this.#netAdmins.has(containerId) ? model.sandboxes.get(containerId) : undefined;
     const [record] = sandbox === undefined ? [] : endpointsOf(this.#network.id, [sandbox]);
     const known = this.#interfaces.get(containerId);
     if (known?.record === record) return false;
@@ -71,10 +77,14 @@ export class AddedAddresses {
   async #reconcile(signal: AbortSignal): Promise<number | undefined> {
     const { model } = this.#context;
     const errors = await this.#forEachInterface((each) => each.read());
+    const floodIndex = signal.aborted ? undefined : await this.#readFloodIndex();
     const index = model.states.get(this.#network.id);
     this.#isInUse = this.#interfaces.values().some(({ added }) => added.length > 0);
-    if (signal.aborted || index === undefined) return undefined;
-    await this.#announce(signal);
+    if (signal.aborted) return undefined;
+    // A frame that a bridge has forwarded arrives on the bridge itself, so only other agents' frames arrive on this port.
+    if (floodIndex !== undefined) this.#socket?.receiveOn(floodIndex);
+    if (index === undefined) return undefined;
+    this.#announce(floodIndex);
     this.#settle(this.#claims.addresses());
     errors.push(
       ...(await this.#forEachInterface(async (each) => {
@@ -95,8 +105,15 @@ export class AddedAddresses {
     return errors;
   }
 
+  /** The interface for multicast is missing while it is re-created, and on a host that cannot flood. */
+  async #readFloodIndex(): Promise<number | undefined> {
+    if (this.#socket === undefined) return undefined;
+    using netlink = Netlink.open(this.#path);
+    return await readLinkIndex(netlink, floodDevice).catch(() => undefined);
+  }
+
   /** Sends this host's claims, and withdraws those that have ended. */
-  async #announce(signal: AbortSignal): Promise<void> {
+  #announce(floodIndex: number | undefined): void {
     if (this.#socket === undefined) return;
     const held = [...this.#interfaces.values()].flatMap(({ record: { endpoint }, added }) =>
       added
@@ -110,11 +127,8 @@ export class AddedAddresses {
     this.#own = held;
     if (claims.length === 0) return;
     this.#hear(claims);
-    using netlink = Netlink.open(this.#path);
-    // The interface is missing while it is re-created, and on a host that cannot flood.
-    const index = await readLinkIndex(netlink, floodDevice).catch(() => undefined);
-    if (index === undefined || signal.aborted) return;
-    for (const claim of claims) this.#socket.send(index, claimFrames.group, encodeClaim(claim));
+    if (floodIndex === undefined) return;
+    for (const claim of claims) this.#socket.send(floodIndex, claimFrames.group, encodeClaim(claim));
   }
 
   /** While a policy is enforced, containers may use only their own addresses. */

@@ -11,6 +11,8 @@ export interface Claim extends AddedAddress {
   readonly isHeld: boolean;
 }
 
+/** IEEE 802's first EtherType for local use, and its group for the nearest bridge. No bridge forwards that group to or from a container. */
+export const claimFrames = { etherType: 0x88b5, group: '01:80:c2:00:00:0e' };
 /** How often a host repeats its claims. */
 export const claimPeriodMs = 1000;
 /** The most added addresses of one interface that count. The filter for that many fits into the 4,096 instructions of classic BPF. */
@@ -31,6 +33,7 @@ export function isAllocated(network: NetworkRecord, index: NetworkIndex, address
   return (
     index.endpointAt(address) !== undefined ||
     index.servicesByAddress.has(address) ||
+    index.servicesByStaticAddress.has(address) ||
     substitutedBy(address) !== undefined ||
     innerSubnets(network).some(({ gateway }) => gateway !== '' && canonical(gateway) === address)
   );

@@ -38,8 +38,8 @@ export class LocalInterface {
   added: readonly string[] = [];
   readonly #path: string;
   #isChanged = true;
-  /** The addresses that the bridge port's filter has. Undefined while unknown, because an earlier agent may have left a filter. */
-  #silenced: readonly string[] | undefined;
+  /** The filter's addresses and the index of its bridge port. Undefined while unknown, because an earlier agent may have left a filter. */
+  #silenced: { readonly index: number; readonly addresses: readonly string[] } | undefined;
 
   constructor(clock: Clock, namespacePath: string, record: EndpointRecord, onChange: () => void) {
     this.record = record;
@@ -71,19 +71,21 @@ export class LocalInterface {
     }
   }
 
-  /** Keeps the container from announcing these addresses, and no others. Returns those that it could announce until now. */
+  /** Blocks the container's announcements of exactly these addresses. Returns the newly blocked ones. */
   async silence(overlayPath: string, addresses: readonly string[]): Promise<string[]> {
-    const before = this.#silenced;
-    if (before === undefined ? this.added.length === 0 : isEqual(before, addresses)) return [];
+    if (addresses.length === 0 && (this.#silenced?.addresses ?? this.added).length === 0) return [];
     using netlink = Netlink.open(overlayPath);
-    const index = await readLinkIndex(netlink, this.record.port);
+    // The port is missing while it is replaced, and its successor starts without a filter.
+    const index = await readLinkIndex(netlink, this.record.port).catch(() => undefined);
+    const before = this.#silenced?.index === index ? this.#silenced?.addresses : undefined;
+    if (index === undefined || isEqual(before, addresses)) return [];
     const filter = dropFrames({ index, hook: 'ingress' }, addresses.flatMap(announcementsOf));
     // If the qdisc is missing, kernels refuse its removal with either ENOENT or EINVAL.
     if (addresses.length === 0) await netlink.applyAll([removeFilterHooks(index)], ['ENOENT', 'EINVAL']);
     else await netlink.applyAll([addFilterHooks(index), filter], ['EEXIST']);
     const fresh = addresses.filter((address) => before?.includes(address) !== true);
     await flushNeighbours(netlink, overlayBridge, fresh);
-    this.#silenced = addresses;
+    this.#silenced = { index, addresses };
     return fresh;
   }
 }

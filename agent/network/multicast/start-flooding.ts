@@ -8,18 +8,23 @@ import {
   macBytes,
 } from '../../host/index.ts';
 import type { FramePattern, KernelError, Netlink } from '../../host/index.ts';
+import { claimFrames } from '../added/claims.ts';
 import { overlayBridgeMac } from '../namespaces/overlay-plan.ts';
 import type { LinkState } from '../namespaces/plan.ts';
-import { arp, byteAt, ipv4, ipv6, protocols } from './frame-patterns.ts';
+import { arp, byteAt, etherType, ipv4, ipv6, protocols } from './frame-patterns.ts';
 
 /** What one host may send to the other hosts of one network, before it is copied. The overhead limits small frames to 5,000 a second. */
 export const floodLimit = { bytesPerSecond: 1_250_000, bucketBytesMin: 256 * 1024, overheadBytes: 208 };
 
 const icmpv6Types = { neighbourDiscovery: [133, 134, 135, 136, 137], multicastListener: [130, 131, 132, 143] };
 
-/** The frames that stay on their host: the gateway's, ARP, IGMP, neighbour discovery, and MLD, which follows an 8-byte extension header. */
+/**
+ * The frames that stay on their host: the gateway's, containers' frames of the type of claims, ARP, IGMP, neighbour discovery, and MLD,
+ * which follows an 8-byte extension header.
+ */
 const localFrames: readonly FramePattern[] = [
   [[6, macBytes(overlayBridgeMac)]],
+  [etherType(claimFrames.etherType)],
   [arp],
   [ipv4, byteAt(23, protocols.igmp)],
   ...icmpv6Types.neighbourDiscovery.map((type) => [ipv6, byteAt(20, protocols.icmpv6), byteAt(54, type)]),

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import { deleteNamespace } from '../../host/index.ts';
 import { AddedAddresses } from '../added/added-addresses.ts';
+import { NetAdmins } from '../added/net-admins.ts';
 import { Gateway } from '../gateway/gateway.ts';
 import { ownsTable } from './host-plan.ts';
 import { planOverlayPeers } from './increments.ts';
@@ -21,11 +22,13 @@ export class Overlays {
   readonly #namespaces = new Map<string, NamespaceReconciler>();
   readonly #gateways = new Map<string, Gateway>();
   readonly #added = new Map<string, AddedAddresses>();
+  readonly #netAdmins: NetAdmins;
   readonly #reconciler: Reconciler;
 
   constructor(context: NamespaceContext, host: NamespaceReconciler) {
     this.#context = context;
     this.#host = host;
+    this.#netAdmins = new NetAdmins(context);
     this.#reconciler = startReconciler(context, 'failed to create or remove the namespace of an overlay network', {
       inputs: [context.model.changes.network],
       reconcile: () => this.#reconcile(),
@@ -51,6 +54,7 @@ export class Overlays {
   /** Stops all reconcilers, but leaves the overlay namespaces in place. */
   stop(): void {
     void this.#reconciler.stop();
+    this.#netAdmins.stop();
     for (const each of [...this.#added.values(), ...this.#gateways.values(), ...this.#namespaces.values()]) each.stop();
   }
 
@@ -73,7 +77,7 @@ export class Overlays {
       if (isRouted(network) && !this.#gateways.has(networkId))
         this.#gateways.set(networkId, new Gateway(this.#context, { networkId, overlay, host: this.#host }));
       if (!this.#added.has(networkId))
-        this.#added.set(networkId, new AddedAddresses(this.#context, network, overlay.path));
+        this.#added.set(networkId, new AddedAddresses(this.#context, network, overlay.path, this.#netAdmins));
     }
   }
 
@@ -100,7 +104,10 @@ export class Overlays {
         peers.filter((change) => enqueue(planOverlayPeers(current(), change))),
         state.filter(({ networkId, steps = [] }) => networkId === id && enqueue(steps)),
       ],
-      onRead: () => skipBridgeFirewall(path),
+      onRead: () => {
+        skipBridgeFirewall(path);
+        this.#added.get(id)?.checkLinks();
+      },
     });
   }
 }
