@@ -10,9 +10,10 @@ import { checkPublishedPorts } from './check/published-ports.ts';
 import type { CheckContext, Section } from './check/section.ts';
 import { drawTrace } from './trace/draw-trace.ts';
 import { follow } from './trace/follow-probe.ts';
-import type { Host } from './model.ts';
+import { hostNamed, type Host } from './model.ts';
 import { Schedule } from './schedule.ts';
 import { FakeAgents } from './testing/fake-agents.ts';
+import { traceFromAll } from './trace/trace-connection.ts';
 import { findContainers, hostEndpoint, pathTo } from './trace/trace-path.ts';
 import { noWorkloads } from './workloads.ts';
 
@@ -141,6 +142,33 @@ test('a connection that the routing mesh masquerades needs the addresses of both
 
 test('a policy is not blamed for the failure of a connection that it allows', async () => {
   assert.doesNotMatch((await trace(shop(onlyWeb, false), 'shop_web', '10.0.1.3', 5432)).join(), /denied/);
+});
+
+test('trace and check name the policy that rules out an added address, even that of a third service', async () => {
+  const withAdded = (policies: Policies): CheckContext => {
+    const context = shop(policies, false);
+    const db = hostNamed(context.agents.topology, 'b')?.containers[0] ?? assert.fail();
+    Object.assign(db, { unassignedAddresses: ['10.0.1.200/32'] });
+    Object.assign(db.devices[0] ?? assert.fail(), { addresses: ['10.0.1.200/32', '10.0.1.3/24'] });
+    return context;
+  };
+  const reasonFor = async (policies: Policies, name = '10.0.1.200'): Promise<string> => {
+    const { agents, workloads } = withAdded(policies);
+    const { topology } = agents;
+    const [from = assert.fail()] = findContainers(topology, 'shop_web');
+    const report = await traceFromAll(agents, { topology, workloads, from, name }, [], { port: 80, involved: [] });
+    return drawTrace(report, (_, text) => text).join('\n');
+  };
+  const job = { 'allow-from': 'none' };
+  assert.match(
+    await reasonFor({ job }),
+    /10.0.1.200 was added inside shop_db.1, .* shop while shop_job enforces a policy/,
+  );
+  assert.doesNotMatch(await reasonFor(onlyWeb), /to allow it/);
+  assert.doesNotMatch(await reasonFor({ job }, '10.0.1.3'), /added/);
+  assert.doesNotMatch(await reasonFor({ job: { ...job, policy: 'audit' } }), /added/);
+  const { findings } = await checkContainers(withAdded({ web: job }));
+  assert.match(findings.map(({ message }) => message).join(), /added inside shop_db.1/);
 });
 
 test('a connection that passes against a policy is a fault, unless it may have had an allowed address', async () => {

@@ -4,7 +4,7 @@ import { judgeConnection, nameRules, partyOfService } from '../../proto/model/ne
 import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../../proto/model/network/policy.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { deniedByPolicy, type Diagnosis } from './trace/causes.ts';
-import { hostNamed, outerAddresses, withoutPrefix, type Topology } from './model.ts';
+import { hostNamed, networksOf, outerAddresses, shortName, withoutPrefix, type Topology } from './model.ts';
 import { isLoopback, type TracePath } from './trace/trace-path.ts';
 import { serviceLookup, taskOfContainer, type Workloads } from './workloads.ts';
 
@@ -144,6 +144,26 @@ export function adviceFor(rulings: readonly Ruling[]): string {
     return isNone ? `set ${label} to "${rule}"` : `add "${rule}" to ${label}`;
   });
   return `to allow it, ${steps.join(', and ')}`;
+}
+
+/** The diagnosis for an address that the destination has added itself, if a policy on that network binds containers to their own. */
+export function explainAddedAddress(topology: Topology, workloads: Workloads, path: TracePath): Diagnosis | undefined {
+  const { from, to, address, network } = path;
+  if (to === undefined || to.containerId === from.containerId || network.driver !== 'overlay') return undefined;
+  const holder = hostNamed(topology, to.host)?.containers.find(({ id }) => id === to.containerId);
+  if (!holder?.unassignedAddresses?.map(withoutPrefix).includes(address)) return undefined;
+  const serviceOf = serviceLookup(workloads);
+  const attachments = networksOf(topology).find(({ id }) => id === network.id)?.attachments ?? [];
+  const [enforcing] = attachments.flatMap(({ container }) => {
+    const service = serviceOf(container);
+    const policy = service && partyOfService(service, '', taskOfContainer(workloads, container)).policy;
+    return service !== undefined && policy?.audit === false ? service.spec.name : [];
+  });
+  if (enforcing === undefined) return undefined;
+  return {
+    cause: 'address',
+    reason: `${address} was added inside ${shortName(to.container)}, and added addresses do not work on network ${network.name} while ${enforcing} enforces a policy`,
+  };
 }
 
 /** How long to wait for a new policy to reach the hosts, before repeating a probe that the policy should have denied. */

@@ -4,10 +4,10 @@ import type { Agents } from '../agents.ts';
 import { follow } from '../trace/follow-probe.ts';
 import { shortName } from '../model.ts';
 import { percent } from '../paths.ts';
-import { nameRulings } from '../policy.ts';
+import { explainAddedAddress, nameRulings } from '../policy.ts';
 import { listSome } from '../../output/units.ts';
 import { pathTo, type TraceEndpoint } from '../trace/trace-path.ts';
-import { retirementTest } from '../workloads.ts';
+import { retirementTest, type Workloads } from '../workloads.ts';
 import { pairsOf, type Pair } from './pairs.ts';
 import { failedToTest, tracesMax, tracing, type CheckContext, type Finding } from './section.ts';
 
@@ -64,7 +64,9 @@ export async function checkContainers({
     [network, from.host, to.host].toSorted().join(),
   );
   const examples = [...groups.values()].flatMap((group) => group.slice(0, 1)).slice(0, tracesMax);
-  const traced = await schedule.runApart(tracing, examples, tracesMax, (example) => investigate(agents, example));
+  const traced = await schedule.runApart(tracing, examples, tracesMax, (example) =>
+    investigate(agents, workloads, example),
+  );
   findings.push(...traced.flat());
   return { pairs: probed.map(({ result }) => result), denied: denied.length, findings };
 }
@@ -98,11 +100,12 @@ export function symptomOf({ tookMs, quality }: PairResult): string | undefined {
   return quality?.droppedBytes === undefined ? undefined : `drops packets above ${quality.mtu} bytes`;
 }
 
-async function investigate(agents: Agents, { source, result }: Probed): Promise<Finding[]> {
+async function investigate(agents: Agents, workloads: Workloads, { source, result }: Probed): Promise<Finding[]> {
   const containers = [source.container, result.to.container];
   const subject = containers.map(shortName).join(' to ');
   try {
-    const { cause, reason } = await follow(agents, pathTo(agents.topology, source, result.address), 0);
+    const path = pathTo(agents.topology, source, result.address);
+    const { cause, reason } = explainAddedAddress(agents.topology, workloads, path) ?? (await follow(agents, path, 0));
     return reason === undefined ? [] : [{ level: 'problem', message: `${subject}: ${reason}`, containers, cause }];
   } catch (error) {
     return [failedToTest(subject, error, containers)];

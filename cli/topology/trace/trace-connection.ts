@@ -7,6 +7,7 @@ import { followAll } from './follow-probe.ts';
 import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { publishes } from '../../../proto/model/network/port-range.ts';
 import { shortName } from '../model.ts';
+import { explainAddedAddress } from '../policy.ts';
 import { untestedBackends } from './published-path.ts';
 import { addressesOf, ownerOfDestination, preferIpv4 } from '../resolve.ts';
 import { sharesNetwork } from '../sidecars.ts';
@@ -92,7 +93,7 @@ async function traceFrom(
     mapLimited(paths, concurrency, (path) => followAll(agents, path, port)),
     agents.audit(from),
   ]);
-  const traces = followed.flat();
+  const traces = followed.flat().map((trace) => withAddedAddress(lookup, trace));
   const taken = traces.map(({ way }) => way);
   involved.push(...taken.flatMap(({ to }) => to?.container ?? []));
   const untested = [...paths.flatMap((path) => untestedBackends(topology, path, port, taken)), ...skipped];
@@ -111,6 +112,15 @@ async function traceFrom(
     (await testVirtualAddresses(agents, from, { addresses: virtual, port, traces })) ??
     problemWithFlowsTo(audit, addresses);
   return { addresses, traces, untested, reason };
+}
+
+/** Replaces the diagnosis of a failed trace to an added address that a policy rules out. No rule in a label would allow that connection. */
+function withAddedAddress({ topology, workloads }: FailedLookup, trace: Trace): Trace {
+  if (trace.reason === undefined || trace.cause === 'unenforced') return trace;
+  const diagnosis = explainAddedAddress(topology, workloads, trace.way);
+  if (diagnosis === undefined) return trace;
+  const { policy: _, ...rest } = trace;
+  return { ...rest, ...diagnosis };
 }
 
 /**
