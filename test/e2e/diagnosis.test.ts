@@ -201,7 +201,7 @@ test('the commands find an app that uses the network of another service', async 
   );
   await expectEventually(
     'trace media_db app:8000',
-    /^0: .*to media_vpn.1 .*replied.*programs must connect to media_vpn\n/s,
+    /^1: .*to media_vpn.1 .*replied.*✗ .*programs must connect to media_vpn\n/s,
   );
   await expectAll({
     'trace media_db media_app.1:8001': /^1: .*nothing listens on port 8001 in media_vpn.1; listening ports: 8000\n/s,

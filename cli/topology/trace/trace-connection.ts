@@ -39,11 +39,15 @@ export async function traceFromAll(
   const { sidecar, container } = asked.from;
   const owner = ownerOfDestination(asked);
   const lookup = { ...asked, name: owner ?? asked.name };
+  const unnamed =
+    owner === undefined
+      ? []
+      : [`${sharesNetwork(asked.name, owner)}, and has no DNS name of its own, so programs must connect to ${owner}`];
+  // A program would use a service's name, and fail. Only a trace accepts the name of a task.
+  const isService = asked.workloads.services.some(({ spec }) => spec.name === owner);
   const notes = [
     ...(sidecar === undefined ? [] : [sharesNetwork(shortName(sidecar), shortName(container))]),
-    ...(owner === undefined
-      ? []
-      : [`${sharesNetwork(asked.name, owner)}, and has no DNS name of its own, so programs must connect to ${owner}`]),
+    ...(isService ? [] : unnamed),
   ];
   const resolved = await addressesOf(agents, lookup);
   const targetCount = targetsOf(lookup, preferIpv4(resolved).addresses).length;
@@ -62,7 +66,9 @@ export async function traceFromAll(
   );
   const reports = await Promise.all([traceFrom(agents, lookup, resolved, shared), ...further]);
   const untested = [...new Set([...reports.flatMap((report) => report.untested), ...skipped])];
-  const reason = [...new Set(reports.flatMap((report) => report.reason ?? []))].join('; ');
+  const reason = [...new Set(reports.flatMap((report) => report.reason ?? [])), ...(isService ? unnamed : [])].join(
+    '; ',
+  );
   return {
     name: lookup.name,
     addresses: [...new Set(reports.flatMap(({ addresses }) => addresses))],
