@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { createLog, systemClock as clock } from '../../../proto/base/index.ts';
 import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { skipUnless } from '../../../proto/testing/requirements.ts';
 import { requestsBetween } from '../requests/counters.ts';
+import { ProxyRequests } from '../requests/proxy-requests.ts';
 import { configOf, serviceOf } from './testing/configs.ts';
 import { Reports } from './testing/reports.ts';
 import { send, skip, TestNode } from './testing/test-node.ts';
@@ -85,6 +87,21 @@ async function checkCounts(firstReloadMs: number): Promise<void> {
     const b = { requests: 1, errors: 0, ...(status >= 400 && { rejected: 1 }), ...(isKnown && { rejectedKnown: 1 }) };
     assert.deepEqual(stats?.tasks, { b }, `${request.slice(0, 60)} ${status}`);
   }
+
+  // After a deploy has changed what is behind the task, the items that it served before excuse no 404.
+  const log = createLog({ component: 'test', level: 'silent' });
+  const requests = new ProxyRequests({
+    files: node.files,
+    stateDirectory: node.directory,
+    namespacePath: '',
+    clock,
+    log,
+    onChange: () => undefined,
+  });
+  await requests.update([{ ...service, probeRequestId: 'deploy' }]).finally(() => requests.stop());
+  const deployed = await readIdle(reports);
+  await ask('GET shop.test/items/7', 404);
+  assert.equal(requestsBetween(deployed, await readIdle(reports), [service])[0]?.tasks['b']?.rejectedKnown, 1);
 
   // Reload twice, by adding other services. Each old worker exits once it has passed on the known requests.
   await firstReload;

@@ -15,6 +15,9 @@ const servedTable = 'served-requests';
 /** Matches a path segment that is taken for an ID: one with a digit, unless it starts like the API version `v1`. */
 const idSegment = '/([^/v0-9][^/0-9]*|v[^/0-9]+)?[0-9][^/]*';
 
+/** Makes every task prove again that it serves the kinds with an ID. An unchanged nginx would otherwise vouch for a new app behind it. */
+export const forgetServedCommand = `clear table ${servedTable}`;
+
 /** The name under which a worker finds itself in the `peers` section. */
 export const localPeer = 'local';
 /**

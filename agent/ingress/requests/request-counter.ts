@@ -18,6 +18,7 @@ import {
   type CountedService,
   type Reading,
 } from './counters.ts';
+import { forgetServedCommand } from './known-requests.ts';
 import { parseWaiting, streamsCommand } from './waiting.ts';
 import { WorkerConnection } from './worker-connection.ts';
 
@@ -81,6 +82,14 @@ export class RequestCounter {
       for (const stats of all)
         this.#results.set(stats.serviceId, addTwoCounts(countRequests(stats), this.#results.get(stats.serviceId)));
       return all;
+    });
+  }
+
+  /** Call it when the code behind a task has changed; see `forgetServedCommand`. It never throws. */
+  forgetServed(): Promise<void> {
+    return this.#queue.run(async () => {
+      await this.#readWorkers();
+      await Promise.allSettled(this.#workers.keys().map((connection) => connection.ask([forgetServedCommand])));
     });
   }
 
