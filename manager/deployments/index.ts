@@ -30,7 +30,7 @@ export { assess, isOpen, statusOf } from './waits/progress.ts';
 export { deployChanges, deploySteps } from './services/deploy-steps.ts';
 export { changesOfStep } from './steps.ts';
 export { stoppedDependenciesOf } from './stored/stopped.ts';
-export { adaptedStack, lastRelease, namesIn } from './stored/stored-stack.ts';
+export { adaptedStack, lastRelease, namesIn, writerOf } from './stored/stored-stack.ts';
 export { ofKind } from './transitions.ts';
 export {
   dataChanger,

@@ -5,7 +5,7 @@ import type { Deployment, Service } from '../../../proto/model/index.ts';
 import { isRelease } from '../../../proto/model/stacks/deployment.ts';
 import { lastWorking } from '../../../proto/model/stacks/revisions.ts';
 import type { StoredStack } from '../../../proto/model/stacks/stack-plan.ts';
-import { withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
+import { stackOf, withNames, withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
 import type { View } from '../../store/index.ts';
 
 export interface ViewedStack extends StoredStack {
@@ -49,6 +49,13 @@ export function adaptedStack(view: View, stack: string, desired: DesiredStack): 
 /** The stack's newest deploy or rollback. */
 export function lastRelease(view: View, stack: string): Deployment | undefined {
   return view.lookup('DEPLOYMENT', 'stack', stack).findLast(isRelease);
+}
+
+/** The deploy or rollback that has written a service's spec, if any has. */
+export function writerOf(view: View, { spec, specVersion }: Service): Deployment | undefined {
+  return view
+    .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
+    .findLast((one) => isRelease(one) && specVersion > one.startVersion && specVersion <= one.version);
 }
 
 export function lastWorkingOf(history: readonly Revision[]): Revision | undefined {

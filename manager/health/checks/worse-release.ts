@@ -7,10 +7,10 @@ import { measures, type Measure } from '../../../proto/model/health/request-meas
 import { logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { judge, raisesDoubt, type Sample } from '../../../proto/model/health/verdict.ts';
-import type { Deployment, Service } from '../../../proto/model/index.ts';
+import type { Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
-import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
-import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { phaseOf } from '../../../proto/model/stacks/deployment.ts';
+import { writerOf } from '../../deployments/index.ts';
 import {
   compare,
   findRecord,
@@ -124,13 +124,6 @@ function stackReleaseOf(view: View, service: Service, nowMs: number): Release | 
   if (change === undefined || change.baseline.outage !== undefined) return undefined;
   const switchedAtMs = Math.max(...change.changed.map((one) => acceptedAtMsOf(view, one)));
   return switchedAtMs <= nowMs ? { ...change, switchedAtMs, countsFromMs: switchedAtMs } : undefined;
-}
-
-/** The deploy or rollback that has written a service's spec, if any has. */
-function writerOf(view: View, { spec, specVersion }: Service): Deployment | undefined {
-  return view
-    .lookup('DEPLOYMENT', 'stack', stackOf(spec) ?? '')
-    .findLast((one) => isRelease(one) && specVersion > one.startVersion && specVersion <= one.version);
 }
 
 /** When a service's release was accepted, and its restarts were over. Infinity if it has failed, which has an entry of its own, or is under way. */

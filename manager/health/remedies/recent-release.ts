@@ -1,9 +1,14 @@
 /** The way back for a fault that began soon after a release, which makes that release a suspect without proving it to be the cause. */
 import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
-import { crashesSinceRelease, isSoonAfterRelease } from '../../../proto/model/services/release-crashes.ts';
+import {
+  crashesSinceRelease,
+  isSoonAfterRelease,
+  releasedAtMsOf,
+} from '../../../proto/model/services/release-crashes.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { writerOf } from '../../deployments/index.ts';
 import { releaseOf } from '../../orchestrator/index.ts';
 import type { View } from '../../store/index.ts';
 import { endWithAdvice, type Description } from '../check.ts';
@@ -34,7 +39,9 @@ export function withRecentRelease(
   const suspects = [service, ...others.filter(isDependency), ...(isOfDomain ? others : [])].filter(
     (one) => isSoonAfterRelease(one, sinceMs) || (one === service && hasCrashed),
   );
-  for (const suspect of suspects) {
+  // Among the services of one deploy the order above holds, but a later release is the likelier cause than an earlier one.
+  const startOf = (one: Service): number => writerOf(view, one)?.createdAtMs ?? releasedAtMsOf(one);
+  for (const suspect of suspects.toSorted((a, b) => startOf(b) - startOf(a))) {
     const way = wayBackOf(view, suspect, sinceMs);
     if (way === undefined) continue;
     const command = commandOf(way.remedy);

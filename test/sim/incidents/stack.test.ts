@@ -116,6 +116,18 @@ for (const [name, images] of [
     assert.doesNotMatch(await cluster.tsctl('service ls'), /api2|worker2/);
   });
 
+test('of two recent releases, the later one is the suspect', async (t) => {
+  const { cluster, state } = await start(t);
+  for (const name of ['mailer', 'worker']) {
+    await cluster.tsctl(`service update --no-resolve-image --image ${name}2 shop_${name}`);
+    await cluster.wait(100_000);
+  }
+  state.isFailing = true;
+  await cluster.wait(60_000);
+  const { cause = '' } = { ...(await listEntries(cluster)).find(({ kind }) => kind === 'domain-failing') };
+  assert.match(cause, /shop_worker got a new release shortly before/);
+});
+
 test('a dependency beside whose crashes the site has long worked does not hide a new fault', async (t) => {
   const { cluster, state, alerts, roots } = await start(t, { isDeclared: true });
   cluster.programs.set('mailer', { step: (run) => run.exit(1) });
