@@ -10,6 +10,7 @@ export type { NetworkRequest } from './networks.ts';
 export { findMissingPolicySupport } from './policy/support.ts';
 export { ListenerHistory } from './diagnostics/listener-history.ts';
 export { listenersIn, probeAll, probeHalfOpen } from './diagnostics/probe.ts';
+export { waitsIn, withServices } from './diagnostics/waits.ts';
 export { gatewayNetworkName, isGatewayName } from './records.ts';
 export type { NetworkRecord } from './records.ts';
 export { repairCounts } from './namespaces/repair-counts.ts';

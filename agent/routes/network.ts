@@ -7,7 +7,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, serversBehindStub, testUpstream } from '../dns/index.ts';
 import { ownContainer, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import type { TcpTest } from '../network/diagnostics/tcp-test.ts';
-import { listenersIn, probeAll, type HostNetwork } from '../network/index.ts';
+import { listenersIn, probeAll, waitsIn, withServices, type HostNetwork } from '../network/index.ts';
 import { route, scoped, type AgentRoute } from './route.ts';
 
 /** The routes behind `tsctl network topology`, `trace` and `check`, which combine the responses of all hosts. */
@@ -86,6 +86,17 @@ export function networkRoutes(network: HostNetwork, clock: Clock, context: OwnAp
         const listeners = listenersIn(namespaceOf(network, id));
         const listening: Listening = { listeners, lastingPorts: [...network.listenerHistory.lastingOf(id)] };
         exchange.send(200, exchange.flag('history') ? listening : listeners);
+      }),
+    ),
+    scoped(
+      (exchange, scope) => ownContainer(context, exchange, scope),
+      route('read-only', 'GET', '/tallship/network/waits/{id}', async (exchange) => {
+        const id = exchange.parameter('id');
+        const waits = await waitsIn(namespaceOf(network, id));
+        exchange.send(
+          200,
+          withServices(network.model, id, waits, exchange.text('services').split(',').filter(Boolean)),
+        );
       }),
     ),
   ];

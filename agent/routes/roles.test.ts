@@ -98,6 +98,7 @@ const reads = [
   ...['json', 'logs', 'stats'].map((name) => `GET /containers/{id}/${name}`),
   'GET /content/attributes',
   'GET /images/{name...}/json',
+  'GET /tallship/network/waits/{id}',
 ];
 const writes = [
   ...writesOfNoStack,

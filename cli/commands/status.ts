@@ -15,7 +15,7 @@ import { ago } from '../output/units.ts';
 import { Replacements } from './machine/replace/replacement.ts';
 import { drawStatus } from './shared/draw-status.ts';
 import { forEachArgument } from './shared/for-each.ts';
-import { readEvidence } from './shared/log-evidence.ts';
+import { readEvidence } from './shared/evidence.ts';
 
 /** How long `tsctl status` waits for a complete list of problems. The limit is longer than a new leader takes to catch up. */
 const waitMsMax = 35_000;

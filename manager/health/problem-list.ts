@@ -409,6 +409,7 @@ function describe(view: View, id: string, entry: Entry, { stack, render }: Readi
     ...(logSource !== undefined && { logSource }),
     ...(logScope !== undefined && { logScope }),
     ...(logs.length > 0 && { dependencyLogs: { services: logs } }),
+    ...(description.isWaiting === true && { isWaiting: true }),
     ...(isHostUp === true && { isHostUp }),
     ...(failedChecks !== undefined && { failedChecks: { names: [...failedChecks] } }),
     ...(affected !== undefined && { affected }),

@@ -8,7 +8,7 @@ import { deploy, eventually, onHost, openOwnCluster, tsctl, type Cluster } from 
 import { onCallAt } from './on-call.ts';
 
 const shop = String.raw`busybox mkdir -p /w/cgi-bin; echo ok >/w/index.html
-  printf '#!/bin/sh\nbusybox sleep 300\n' >/w/cgi-bin/order; busybox chmod +x /w/cgi-bin/order; busybox httpd -f -p 8000 -h /w`;
+  printf '#!/bin/sh\n(echo query; busybox sleep 300) | busybox nc db 5432\n' >/w/cgi-bin/order; busybox chmod +x /w/cgi-bin/order; busybox httpd -f -p 8000 -h /w`;
 const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '8000', 'tallship.domain.https': 'off' };
 let cluster: Cluster;
 
@@ -24,6 +24,7 @@ before(async () => {
   await deploy(cluster, 'shop', {
     services: {
       web: { ...run(shop), deploy: { labels } },
+      db: run('busybox nc -ll -p 5432 -e busybox sleep 300'),
       pay: run('while :; do busybox nslookup pay.example.test. & busybox sleep 2; done'),
     },
   });
@@ -54,6 +55,8 @@ suite('without an answer', { concurrency: true }, () => {
     await followRemedy(onCall, 'requests-failing', 'service stats', {
       shows: /^\w+ +shop_web .* [1-4]\d\.\d+% +[\d.]+ms/m,
     });
+    const { stdout } = await onCall.type('tsctl status');
+    assert.match(stdout, /now: shop_web waits for shop_db:5432 \(no reply on \d+\s+connections/);
     assert.match(await tsctl(cluster, ['service', 'stats', 'shop_web']), / [3-6]\d\.\d+% +[\d.]+ms/);
   });
 });

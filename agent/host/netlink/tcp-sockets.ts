@@ -8,12 +8,13 @@ const tcp = 6;
 const listenState = 1 << 10;
 /** A bit mask of all TCP states except TIME_WAIT, CLOSE and LISTEN. */
 const connectedStates = 0xfff & ~((1 << 6) | (1 << 7) | listenState);
+const establishedState = 1;
 const connectingState = 2;
 const statesAfterFin: readonly number[] = [8, 9, 11];
 /** Offsets in a listed socket, and in its attribute with a `struct tcp_info`. */
 const field = { state: 1, retransmissions: 3, unread: 56, unsent: 60, inode: 68, attributes: 72 };
 const infoAttribute = 2;
-const infoField = { sinceData: 52, sinceAck: 56 };
+const infoField = { sinceSent: 44, sinceData: 52, sinceAck: 56, receivedBytes: 128 };
 /** The kernel waits at least this long before each retransmission of a SYN (RFC 6298). */
 const synTimeoutMsMin = 1000;
 
@@ -35,6 +36,8 @@ export interface TcpSocket extends SocketEnds {
   readonly id: Buffer;
   /** For how long the peer has sent nothing, at least. Undefined for the remains of a closed connection, and before a server accepts. */
   readonly silentMs: number | undefined;
+  /** Set for an established connection. The times count from its start until it has carried data in that direction. */
+  readonly data?: { readonly sinceSentMs: number; readonly sinceReceivedMs: number; readonly hasReceived: boolean };
   /** The data that has arrived, and that the program has not read yet. */
   readonly unreadBytes: number;
   /** The data that the peer has not acknowledged yet. */
@@ -83,19 +86,28 @@ function parseSocket(family: number, body: Buffer): TcpSocket {
   const state = body.readUInt8(field.state);
   // The kernel counts an unread FIN as one byte.
   const finBytes = statesAfterFin.includes(state) ? 1 : 0;
+  const info = decodeAttributes(body.subarray(field.attributes)).get(infoAttribute);
   return {
     ...endsOf(family, id),
     family,
     id,
-    silentMs: silenceOf(state, body),
+    silentMs: silenceOf(state, body, info),
+    ...(state === establishedState && info !== undefined && { data: dataOf(info) }),
     unreadBytes: Math.max(0, body.readUInt32LE(field.unread) - finBytes),
     unsentBytes: body.readUInt32LE(field.unsent),
   };
 }
 
-function silenceOf(state: number, body: Buffer): number | undefined {
+function dataOf(info: Buffer): NonNullable<TcpSocket['data']> {
+  return {
+    sinceSentMs: info.readUInt32LE(infoField.sinceSent),
+    sinceReceivedMs: info.readUInt32LE(infoField.sinceData),
+    hasReceived: info.readBigUInt64LE(infoField.receivedBytes) > 0n,
+  };
+}
+
+function silenceOf(state: number, body: Buffer, info: Buffer | undefined): number | undefined {
   if (state === connectingState) return body.readUInt8(field.retransmissions) * synTimeoutMsMin;
-  const info = decodeAttributes(body.subarray(field.attributes)).get(infoAttribute);
   return info && Math.min(info.readUInt32LE(infoField.sinceData), info.readUInt32LE(infoField.sinceAck));
 }
 

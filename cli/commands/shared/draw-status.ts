@@ -14,7 +14,7 @@ interface Style {
   readonly all: boolean;
   /** Whether risks count as problems, so that none of them is left out. */
   readonly strict?: boolean;
-  /** The log lines that explain an entry, by the entry's ID. */
+  /** The lines that explain an entry, by the entry's ID. */
   readonly evidence?: ReadonlyMap<string, readonly string[]> | undefined;
   /** Whether an entry suggests the command that is drawing it. That suggestion is left out. */
   readonly suggestsItself?: (entry: OpenProblem) => boolean;
@@ -62,11 +62,11 @@ function drawConsequence(entry: OpenProblem, root: OpenProblem, style: Style): s
   if (hasStep || style.all) return drawEntry(entry, style, root);
   const waiting = wait === undefined || wait === root.wait ? [] : indent(`wait: ${wait}`, style.width);
   const isUnexplained = releaseKinds.has(root.kind) && style.evidence?.has(root.id) !== true;
-  return [...drawTitle(entry, '', style), ...(isUnexplained ? drawLog(entry, style) : []), ...waiting];
+  return [...drawTitle(entry, '', style), ...(isUnexplained ? drawEvidence(entry, style) : []), ...waiting];
 }
 
-function drawLog({ id }: OpenProblem, { evidence, width }: Style): string[] {
-  return (evidence?.get(id) ?? []).flatMap((line) => indent(`log: ${line}`, width));
+function drawEvidence({ id }: OpenProblem, { evidence, width }: Style): string[] {
+  return (evidence?.get(id) ?? []).flatMap((line) => indent(line, width));
 }
 
 function drawTitle({ severity, title }: OpenProblem, suffix: string, { paint, width }: Style): string[] {
@@ -89,7 +89,7 @@ function drawEntry(entry: OpenProblem, style: Style, root?: OpenProblem): string
   return [
     ...drawTitle(entry, ` (${ago(sinceMs, style.nowMs)})`, style),
     ...indented(cause),
-    ...drawLog(entry, style),
+    ...drawEvidence(entry, style),
     ...waiting,
     ...next,
   ];

@@ -4,7 +4,7 @@ import { systemClock } from '../../../proto/base/clock.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Context } from '../../context.ts';
-import { readEvidence, tellingLine } from './log-evidence.ts';
+import { readLogLines, tellingLine } from './log-evidence.ts';
 
 const ofTask = (text: string): string | undefined => tellingLine(text.split('\n'), { isOfTask: true });
 
@@ -16,6 +16,11 @@ test('the error message is picked out of a stack trace', () => {
     'panic: no url',
   );
   assert.equal(ofTask('\u001B[31mFATAL\u001B[0m: no space\nshutting down'), 'FATAL: no space');
+});
+
+test("nginx's errors count, although they quote a request", () => {
+  const line = '2027/01/10 12:50:02 [error] 7#7: *9 limiting requests, request: "GET / HTTP/1.1"';
+  assert.equal(tellingLine([line, '"GET /[error] HTTP/1.1" 503'], { isOfTask: false }), line);
 });
 
 test('without an error message, a failed task is quoted by its last line, and a running service not at all', () => {
@@ -36,10 +41,10 @@ test('a log that is not read in time is quoted as far as it has arrived, or said
   const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
   const entryOf = (id: string): OpenProblem =>
     decode('OpenProblem', encode('OpenProblem', { id, logSource: id, logScope: { taskIds: [id] } }));
-  const found = await readEvidence(context, ['partial', 'silent'].map(entryOf), timeout.signal);
+  const found = await readLogLines(context, ['partial', 'silent'].map(entryOf), timeout.signal);
   assert.deepEqual(Object.fromEntries(found), { partial: ['FATAL: no space'], silent: ['(not read in time)'] });
   const unconnected = { io, control: () => new Promise(() => undefined) } as unknown as Context;
-  const late = await readEvidence(unconnected, [entryOf('silent')], timeout.signal);
+  const late = await readLogLines(unconnected, [entryOf('silent')], timeout.signal);
   assert.deepEqual(Object.fromEntries(late), { silent: ['(not read in time)'] });
 });
 
@@ -52,7 +57,11 @@ test('a running service is quoted by the message that it repeats since the fault
     const io = { clock: systemClock, signal: new AbortController().signal };
     const context = { io, control: () => Promise.resolve({ api: { logs } }) } as unknown as Context;
     const entry = { id: 'e', logSource: 'web', serviceIds: ['web'], logScope: { taskIds: ['t'], sinceMs } };
-    return (await readEvidence(context, [decode('OpenProblem', encode('OpenProblem', entry))])).get('e')?.join();
+    return (
+      await readLogLines(context, [decode('OpenProblem', encode('OpenProblem', entry))], new AbortController().signal)
+    )
+      .get('e')
+      ?.join();
   };
   const refusal = '500 -ERR max number of clients reached';
   const usual = ['synced 7 items', 'synced 12 items'];

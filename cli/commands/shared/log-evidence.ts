@@ -1,24 +1,21 @@
 /** Quotes the log lines that probably explain an entry. The client reads them with its own rights, so they never reach a notification. */
 import { stripVTControlCharacters } from 'node:util';
 import { untilAborted } from '../../../proto/base/abort.ts';
-import { timeoutSignal } from '../../../proto/base/clock.ts';
 import { oneLine } from '../../../proto/base/text/one-line.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogScope } from '../../../proto/gen/tallship/v1/LogScope.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { Context } from '../../context.ts';
 
-const entriesMax = 10;
 const linesMax = 50;
 const dependencyLinesMax = 3;
 const lengthMax = 240;
-const waitMsMax = 4000;
 /** How much of the log before a fault shows what a service usually writes. */
 const usual = { periodMs: 10 * 60_000, linesMax: 500 } as const;
 const errorWords =
   /(error|exception)\b|\b(fatal|panic|emerg|crit(ical)?|fail(ed|ure)|denied|refused|cannot|unable to|not found|no such)\b/i;
-/** Matches the frames of stack traces, and the request lines of access logs, whose paths and statuses may have any word. */
-const noise = /^\s|\bHTTP\/\d|^goroutine |^\S+\(.*\)$/;
+/** Matches the frames of stack traces, and the request lines of access logs, whose paths and statuses may have any word. The errors of nginx quote a request too, after their level. */
+const noise = /^\s|^(?![\d/: ]+\[(?:error|crit|alert|emerg)\]).*\bHTTP\/\d|^goroutine |^\S+\(.*\)$/;
 
 function textOf(line: string): string {
   return stripVTControlCharacters(line).trimEnd();
@@ -58,6 +55,7 @@ interface Quotes {
   readonly fresh?: string | undefined;
   /** The line that `tellingLine` picks, whether or not it is new. */
   readonly telling?: string | undefined;
+  readonly isLate?: boolean;
 }
 
 type ReadLog = (
@@ -67,7 +65,7 @@ type ReadLog = (
 
 function logReader(context: Context, timeout: AbortSignal): ReadLog {
   const signal = AbortSignal.any([context.io.signal, timeout]);
-  return async ({ serviceId, scope: { taskIds } }, range) => {
+  const readOnce: ReadLog = async ({ serviceId, scope: { taskIds } }, range) => {
     const records: LogRecord[] = [];
     let isLate = false;
     try {
@@ -82,6 +80,14 @@ function logReader(context: Context, timeout: AbortSignal): ReadLog {
     }
     return { records: records.filter(({ gap }) => !gap).toSorted((a, b) => a.atMs - b.atMs), isLate };
   };
+  // Two entries about one service, which began together, want the same lines.
+  const reads = new Map<string, ReturnType<ReadLog>>();
+  return (log, range) => {
+    const key = JSON.stringify([log, range]);
+    const read = reads.get(key) ?? readOnce(log, range);
+    reads.set(key, read);
+    return read;
+  };
 }
 
 /**
@@ -94,8 +100,8 @@ async function quote(read: ReadLog, log: Log, { isDependency = false } = {}): Pr
   const isOfTask = log.serviceId === undefined;
   const linesOf = (records: readonly LogRecord[]): string[] => records.map(({ line }) => line.toString());
   const { records, isLate } = await read(log, { sinceMs, tail: linesMax });
-  const telling = tellingLine(linesOf(records), { isOfTask }) ?? (isLate ? '(not read in time)' : undefined);
-  if (isOfTask || (telling === undefined && repeated(records).length === 0)) return { telling };
+  const telling = tellingLine(linesOf(records), { isOfTask });
+  if (isOfTask || (telling === undefined && repeated(records).length === 0)) return { telling, isLate };
   const before = await read(log, {
     sinceMs: Math.max(0, sinceMs - usual.periodMs),
     untilMs: sinceMs,
@@ -104,21 +110,24 @@ async function quote(read: ReadLog, log: Log, { isDependency = false } = {}): Pr
   const messages = new Set(before.records.map(messageOf));
   const unusual = before.isLate ? [] : records.filter((one) => !messages.has(messageOf(one)));
   const last = isDependency && messages.size === 0 ? undefined : linesOf(repeated(unusual)).at(-1);
-  return { telling, fresh: tellingLine(linesOf(unusual), { isOfTask }) ?? (last && oneLine(textOf(last), lengthMax)) };
+  return {
+    telling,
+    isLate: before.isLate,
+    fresh: tellingLine(linesOf(unusual), { isOfTask }) ?? (last && oneLine(textOf(last), lengthMax)),
+  };
 }
 
 /**
  * The log lines of each entry that has some, by the entry's ID. The line of a dependency begins with that service's name. It never throws,
- * and says so if it has no line because the entry's own log was not read in time.
+ * and says so if it has no line because the logs were not read in time.
  */
-export async function readEvidence(
+export async function readLogLines(
   context: Context,
   entries: readonly OpenProblem[],
-  timeout: AbortSignal = timeoutSignal(context.io.clock, waitMsMax),
+  timeout: AbortSignal,
 ): Promise<Map<string, string[]>> {
   const read = logReader(context, timeout);
-  const wanted = entries.filter(({ logScope }) => logScope !== undefined).slice(0, entriesMax);
-  const quotedIds = new Set(wanted.flatMap(({ serviceIds }) => serviceIds));
+  const quotedIds = new Set(entries.flatMap(({ serviceIds }) => serviceIds));
   const linesOf = async ({ logSource = '', logScope, serviceIds, dependencyLogs }: OpenProblem): Promise<string[]> => {
     const serviceId = serviceIds.includes(logSource) ? logSource : undefined;
     const others = (dependencyLogs?.services ?? []).filter((one) => !quotedIds.has(one.serviceId));
@@ -132,8 +141,9 @@ export async function readEvidence(
     });
     const first = own?.fresh ?? (named.length === 0 ? own?.telling : undefined);
     // An error passes from a dependency to its clients, so the last lines are closest to the cause.
-    return [first ?? [], named.slice(-dependencyLinesMax)].flat();
+    const lines = [first ?? [], named.slice(-dependencyLinesMax)].flat();
+    return lines.length === 0 && [own, ...ofOthers].some((one) => one?.isLate) ? ['(not read in time)'] : lines;
   };
-  const found = await Promise.all(wanted.map(async (entry) => [entry.id, await linesOf(entry)] as const));
+  const found = await Promise.all(entries.map(async (entry) => [entry.id, await linesOf(entry)] as const));
   return new Map(found.filter(([, lines]) => lines.length > 0));
 }

@@ -242,6 +242,11 @@ function describe(
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
     logSource: id,
     isWaiting: hangs || slowMs !== undefined,
-    needs: [need('tasks', id), need('domains', id), need('version', id)],
+    needs: [
+      need('tasks', id),
+      need('domains', id),
+      need('version', id),
+      ...(slowMs === undefined ? [] : [need('responses', id)]),
+    ],
   };
 }

@@ -151,3 +151,12 @@ export interface Listening {
 export function toListening(response: Listening | Listener[]): Listening {
   return Array.isArray(response) ? { listeners: response, lastingPorts: [] } : response;
 }
+
+/** `…/waits`: a TCP connection on which a container has sent data as the client, and has received nothing since. */
+export interface Wait {
+  readonly address: string;
+  readonly port: number;
+  /** The service at `address`, if it is one of those that the request names. */
+  readonly serviceId?: string;
+  readonly waitedMs: number;
+}

@@ -6,7 +6,7 @@ import { hasRecovered } from '../../../../proto/model/services/update-state.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { commandLine } from '../../shared/draw-status.ts';
-import { readEvidence } from '../../shared/log-evidence.ts';
+import { readEvidence } from '../../shared/evidence.ts';
 import { isForReading, isOfRepository, noteEntries, noteListed, readList } from '../../shared/problems.ts';
 import type { Context } from '../../../context.ts';
 import { callIfSupported } from '../../../legacy/managers.ts';
@@ -113,7 +113,7 @@ export function statusCommand(context: Context): Command {
             cause,
             isForReading(flags) && entry?.kind === 'tasks-failing' && readyText(row, own.filter(isServing).length),
             port && !isStatedIn(cause, port) && port.text,
-            ...lines.map((line) => `log: ${line}`),
+            ...lines,
           ];
           return texts.filter(Boolean).join('; ');
         };

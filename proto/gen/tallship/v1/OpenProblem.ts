@@ -85,6 +85,10 @@ export interface OpenProblemInput {
    * Set if `log_source` is a service that depends on other services of its stack, whose logs may have the cause.
    */
   'dependencyLogs'?: (_tallship_v1_DependencyLogsInput);
+  /**
+   * True if the service `log_source` answers late or not at all. A client may then ask its containers for which servers they wait.
+   */
+  'isWaiting'?: (boolean);
 }
 
 export interface OpenProblem {
@@ -164,4 +168,8 @@ export interface OpenProblem {
    * Set if `log_source` is a service that depends on other services of its stack, whose logs may have the cause.
    */
   'dependencyLogs'?: (_tallship_v1_DependencyLogs);
+  /**
+   * True if the service `log_source` answers late or not at all. A client may then ask its containers for which servers they wait.
+   */
+  'isWaiting'?: (boolean);
 }
