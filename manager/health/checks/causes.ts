@@ -110,7 +110,8 @@ function explainFault(
     [...ofNodes, ...ofDns, ...releases, ...ofLinks].length > 0 ||
     nodeIds.some((nodeId) => view.get('NODE', nodeId)?.description.diskPressure) ||
     used.some((one) => explain(view, one, nowMs) !== undefined);
-  const advised = isExplained ? description : withRecentRelease(view, service, description, { sinceMs, nowMs });
+  const times = { sinceMs, nowMs, buckets: facts.sources.requests.buckets(id) };
+  const advised = isExplained ? description : withRecentRelease(view, service, description, times);
   return { ...withDependencyLogs(view, service, advised), needs };
 }
 

@@ -1,30 +1,33 @@
 /** The way back for a fault that began soon after a release, which makes that release a suspect without proving it to be the cause. */
 import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
+import { addCounts, isFailing } from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
-import {
-  crashesSinceRelease,
-  isSoonAfterRelease,
-  releasedAtMsOf,
-} from '../../../proto/model/services/release-crashes.ts';
+import { crashesSinceRelease, isSoonAfterRelease } from '../../../proto/model/services/release-crashes.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { writerOf } from '../../deployments/index.ts';
 import { releaseOf } from '../../orchestrator/index.ts';
+import type { Bucket } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { endWithAdvice, type Description } from '../check.ts';
+import { endWithAdvice, flapMs, type Description } from '../check.ts';
 import type { Advice } from './advice.ts';
 import { ofCompletedUpdate } from './worse-release.ts';
 
 /**
  * Adds the way back to an entry about the application itself, as the alternative to its remedy. The caller knows of no other cause. The
  * suspects are the service and its dependencies in its stack, and for a service with a domain that whole stack. `sinceMs` is when the
- * entry's check first found the fault.
+ * entry's check first found the fault, and `buckets` are the service's requests.
  */
 export function withRecentRelease(
   view: View,
   service: Service,
   description: Description,
-  { sinceMs, nowMs }: { readonly sinceMs: number; readonly nowMs: number },
+  {
+    sinceMs,
+    nowMs,
+    buckets,
+  }: { readonly sinceMs: number; readonly nowMs: number; readonly buckets: readonly Bucket[] },
 ): Description {
   const { logSource, wait, dependencyIds = [] } = description;
   if (logSource === undefined || wait !== undefined) return description;
@@ -40,8 +43,11 @@ export function withRecentRelease(
     (one) => isSoonAfterRelease(one, sinceMs) || (one === service && hasCrashed),
   );
   // Among the services of one deploy the order above holds, but a later release is the likelier cause than an earlier one.
-  const startOf = (one: Service): number => writerOf(view, one)?.createdAtMs ?? releasedAtMsOf(one);
+  const startOf = (one: Service): number =>
+    writerOf(view, one)?.createdAtMs ?? (one.update.startedAtMs || one.createdAtMs);
   for (const suspect of suspects.toSorted((a, b) => startOf(b) - startOf(a))) {
+    // The way back from a repair leads to what it has repaired.
+    if (wasFailingBefore(buckets, startOf(suspect))) continue;
     const way = wayBackOf(view, suspect, sinceMs);
     if (way === undefined) continue;
     const command = commandOf(way.remedy);
@@ -57,6 +63,13 @@ export function withRecentRelease(
     return { ...description, cause: endWithAdvice(description.cause, advice) };
   }
   return description;
+}
+
+function wasFailingBefore(buckets: readonly Bucket[], untilMs: number): boolean {
+  const last = buckets.filter(
+    ({ atMs }) => atMs >= untilMs - flapMs - reportPeriodMs && atMs + reportPeriodMs <= untilMs,
+  );
+  return isFailing(addCounts(...last.map(({ counts }) => counts)));
 }
 
 function wayBackOf(view: View, service: Service, sinceMs: number): Advice | undefined {

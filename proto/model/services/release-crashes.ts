@@ -115,7 +115,7 @@ function describeCrash(task: Task): string {
   return `${Math.round(runMsOf(task) / 1000)}s after it was ready, ${reasonOf(task)}`;
 }
 
-export function releasedAtMsOf({ update, createdAtMs }: Service): number {
+function releasedAtMsOf({ update, createdAtMs }: Service): number {
   return update.completedAtMs || createdAtMs;
 }
 

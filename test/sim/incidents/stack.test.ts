@@ -128,6 +128,20 @@ test('of two recent releases, the later one is the suspect', async (t) => {
   assert.match(cause, /shop_worker got a new release shortly before/);
 });
 
+test('the release that has repaired the site is not the suspect of its next fault', async (t) => {
+  const { cluster, state } = await start(t);
+  state.isFailing = true;
+  await cluster.wait(60_000);
+  await cluster.tsctl('service update --detach --no-resolve-image --image api2 shop_api');
+  state.isFailing = false;
+  await cluster.wait(150_000);
+  state.isFailing = true;
+  await cluster.wait(60_000);
+  const text = await cluster.tsctl('status --all', { code: 1 });
+  assert.match(text, /shop\.test is/);
+  assert.doesNotMatch(text, /rollback/);
+});
+
 test('a dependency beside whose crashes the site has long worked does not hide a new fault', async (t) => {
   const { cluster, state, alerts, roots } = await start(t, { isDeclared: true });
   cluster.programs.set('mailer', { step: (run) => run.exit(1) });
