@@ -1,10 +1,11 @@
 /** Renders remedies: the first one as the step of an entry, and all of them as the ways out that a table or a waiting command shows. */
 import { describeFault, type Fault } from '../../../proto/model/health/faults/fault.ts';
 import { taskFaultOf } from '../../../proto/model/health/recorded-faults.ts';
-import { commandOf } from '../../../proto/model/health/remedy.ts';
+import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
 import { describeNextSteps, logsRemedy } from '../../../proto/model/health/task-advice.ts';
 import type { Deployment, Service, Task } from '../../../proto/model/index.ts';
 import { outcomeOf } from '../../../proto/model/stacks/deployment.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { waitFaultOf } from '../../volumes/index.ts';
 import { endWithAdvice, type Description } from '../check.ts';
 import type { Advice, Present } from './advice.ts';
@@ -16,7 +17,16 @@ export const stepRecheckMs = 5000;
 /** Gives an entry the first remedy of its fault. The entry keeps its own if the fault has none. */
 export function withStep(description: Description, fault: Fault | undefined, present: Present): Description {
   const [step] = fault === undefined ? [] : remediesOf(fault, present);
-  return step === undefined ? description : { ...description, ...entryFields(description.cause, step) };
+  if (fault === undefined || step === undefined) return description;
+  return { ...description, ...entryFields(description.cause, keepingWrites(step, fault, description, present)) };
+}
+
+/** A release whose tasks run may be taking writes, although some requests fail. An entry's command must not set those aside. */
+function keepingWrites(step: Advice, { kind }: Fault, { stack }: Description, { service }: Present): Advice {
+  const isRunning = kind === 'requests-failed' || kind === 'route-down';
+  if (!isRunning || step.remedy.kind !== 'stack rollback --with-data') return step;
+  const hint = `${step.hint}; to return with the checkpoint, run \`${commandOf(step.remedy)}\`; a corrected release keeps all writes`;
+  return { ...step, hint, remedy: suggest('stack history', stack ?? (service && stackOf(service.spec)) ?? '') };
 }
 
 type EntryFields = Pick<Description, 'cause' | 'remedy' | 'wait' | 'logSource' | 'insteadOfLog'>;

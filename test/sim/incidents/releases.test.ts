@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { followRemedy } from '../../remedies/follow-remedy.ts';
-import { database, on } from './compose.ts';
+import { database, on, site } from './compose.ts';
 import { Installation } from './installation.ts';
 
 const web = (image: string, more: object = {}): object => ({ services: { web: { image, ...more } } });
@@ -59,6 +59,16 @@ test('a release that damages its data, and then crashes', async (t) => {
     check: runs(cluster, 'v1'),
   });
   assert.deepEqual(rows.get('shop_data'), ['intact']);
+});
+
+test('a release that has changed its data and still runs gets no command that sets its writes aside', async (t) => {
+  const file = (image: string): object =>
+    database(site(image, { 'tallship.checkpoint': 'always' }, { deploy: on('node2') }));
+  const cluster = await start(t, file('v1'));
+  cluster.programs.set('v2', { respond: () => ({ status: 500, durationMs: 5 }) });
+  await cluster.deploy(file('v2'), { code: 1 });
+  await followRemedy(cluster, 'deploy-failed', 'stack history', { shows: /failed/ });
+  assert.match(await cluster.tsctl('status', { code: 1 }), /`tsctl stack rollback --with-data shop 1`/);
 });
 
 test('a migration that never ends', async (t) => {
