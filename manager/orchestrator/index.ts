@@ -33,7 +33,8 @@ export {
 } from './verdicts/failed-releases.ts';
 export type { Watch } from './verdicts/request-watch.ts';
 export {
-  hasWorkedSince,
+  failedAtMsOf,
+  workingTasksOf,
   newStackBaselines,
   stackChangeOf,
   storeStackBaselines,

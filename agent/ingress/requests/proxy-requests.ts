@@ -44,7 +44,7 @@ export class ProxyRequests {
     // Read the counters now if the canaries changed or a task is new. Otherwise a canary's first report would include earlier requests, and
     // a new task's first requests would be lost.
     if (canaries(services) !== canaries(this.#services) || this.tasks.needsReading) await this.counter.read();
-    // A deploy asks for probes once it has changed the services behind a domain.
+    // A deploy asks for probes before and after it changes the services behind a domain. An early clearing acts like the entries' expiry.
     const known = new Set([undefined, ...this.#services.map(({ probeRequestId }) => probeRequestId)]);
     if (services.some(({ probeRequestId }) => !known.has(probeRequestId))) await this.counter.forgetServed();
     this.#services = services;

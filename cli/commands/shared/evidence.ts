@@ -27,8 +27,11 @@ export async function readEvidence(
   const logs = await readLogLines(context, entries, timeout);
   const found = await Promise.all(
     entries.map(async ({ id, logSource }) => {
-      const wait = await waits.get(logSource);
-      return [id, [...(wait ? [`now: ${wait}`] : []), ...(logs.get(id) ?? []).map((line) => `log: ${line}`)]] as const;
+      const chains = (await waits.get(logSource)) ?? [];
+      return [
+        id,
+        [...chains.map((line) => `now: ${line}`), ...(logs.get(id) ?? []).map((line) => `log: ${line}`)],
+      ] as const;
     }),
   );
   return new Map(found.filter(([, lines]) => lines.length > 0));

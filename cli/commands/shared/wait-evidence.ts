@@ -6,42 +6,39 @@ import type { Context } from '../../context.ts';
 import { counted } from '../../output/units.ts';
 
 const tasksMax = 8;
+const chainsMax = 3;
 /** A wait that began longer than this before the entry, such as that of a subscription, is no part of the fault. */
 const leadMs = 60_000;
 
 /**
- * Describes the chain from `first`, which goes on at each service to the server with the most waiting connections. `names` has the
- * services by ID. Undefined if `first` waits for nothing.
+ * Describes the chains of outstanding replies from `first`, those with the most connections first. Several are shown, because a client that
+ * polls a queue waits too. `names` has the services by ID.
  */
 export function describeWaits(
   first: string,
   names: ReadonlyMap<string, string>,
   waitsOf: (serviceId: string) => readonly Wait[],
-): string | undefined {
+): string[] {
   const targetOf = ({ serviceId = '', address, port }: Wait): string =>
     `${names.get(serviceId) ?? (address.includes(':') ? `[${address}]` : address)}:${port}`;
-  const steps: Wait[][] = [];
-  const seen = new Set([first]);
-  for (const id of seen) {
-    const onward = waitsOf(id).filter(({ serviceId = '' }) => !seen.has(serviceId));
-    const [most] = [...Map.groupBy(onward, targetOf).values()].toSorted((a, b) => b.length - a.length);
-    if (most?.[0] === undefined) break;
-    steps.push(most);
-    if (most[0].serviceId !== undefined) seen.add(most[0].serviceId);
-  }
-  const last = steps.at(-1);
-  if (last === undefined) return undefined;
-  const chain = steps.flatMap(([wait]) => (wait ? targetOf(wait) : [])).join(', which waits for ');
-  const seconds = Math.ceil(Math.max(...last.map(({ waitedMs }) => waitedMs)) / 1000);
-  return `${names.get(first)} waits for ${chain} (no reply on ${counted(last.length, 'connection')}, for up to ${seconds}s)`;
+  const follow = (id: string, seen: readonly string[]): string[] => {
+    const onward = waitsOf(id).filter(({ serviceId = '' }) => !seen.includes(serviceId));
+    const groups = [...Map.groupBy(onward, targetOf)].toSorted(([, a], [, b]) => b.length - a.length);
+    return groups.flatMap(([target, waits]) => {
+      const next = waits[0]?.serviceId;
+      const further = next === undefined ? [] : follow(next, [...seen, next]);
+      if (further.length > 0) return further.map((rest) => `${target}, which waits for ${rest}`);
+      const seconds = Math.ceil(Math.max(...waits.map(({ waitedMs }) => waitedMs)) / 1000);
+      return `${target} (no reply on ${counted(waits.length, 'connection')}, for up to ${seconds}s)`;
+    });
+  };
+  return follow(first, [first])
+    .slice(0, chainsMax)
+    .map((chain) => `${names.get(first)} waits for ${chain}`);
 }
 
 /** Asks the containers of an entry's service and of its dependencies. It never throws, because an older agent lacks the route. */
-export async function readWaits(
-  context: Context,
-  entry: OpenProblem,
-  signal: AbortSignal,
-): Promise<string | undefined> {
+export async function readWaits(context: Context, entry: OpenProblem, signal: AbortSignal): Promise<string[]> {
   const { logSource = '', object, sinceMs, dependencyLogs } = entry;
   const others = (dependencyLogs?.services ?? []).map(
     ({ serviceId, serviceName }) => [serviceId, serviceName] as const,

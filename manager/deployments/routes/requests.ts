@@ -6,13 +6,14 @@ import { updateWarning } from '../../../proto/model/services/convergence.ts';
 import { releaseWatchMsOf } from '../../../proto/model/services/release-watch.ts';
 import { isRelease, phaseOf } from '../../../proto/model/stacks/deployment.ts';
 import {
+  failedAtMsOf,
   findRecord,
-  hasWorkedSince,
   isSameEvidence,
   newStackBaselines,
   outgrowsRecord,
   stackChangeOf,
   watchStackRelease,
+  workingTasksOf,
   type StackBaselines,
   type Watch,
 } from '../../orchestrator/index.ts';
@@ -118,16 +119,20 @@ export function watchDomains(
 }
 
 /**
- * The unchanged services that worked when the baseline was taken, and are down or have had a task fail during the deploy. One that uses a
- * changed service does not count, because the release may have brought it down.
+ * The unchanged services that worked when the baseline was taken, and are down. If the site or the release uses one, it is enough that one
+ * of its tasks has failed during the deploy. One that uses a changed service does not count, because the release may have brought it down.
  */
 function rivalCauses(view: View, deployment: Deployment, front: Service, changed: readonly Service[]): string[] {
   const graph = graphOf(view, deployment.status.stack);
   const isChanged = ({ id }: Service): boolean => changed.some((one) => one.id === id);
+  const usedIds = new Set(
+    [front, ...[front, ...changed].flatMap(({ spec }) => reachedBy(spec, graph))].map(({ id }) => id),
+  );
+  const hasFailed = (one: Service): boolean =>
+    workingTasksOf(view, one).length === 0 || (usedIds.has(one.id) && failedAtMsOf(view, one) > deployment.createdAtMs);
   return (front.stackBaseline?.workingIds ?? [])
     .flatMap((id) => view.get('SERVICE', id) ?? [])
-    .filter((one) => !isChanged(one) && !one.removing && !hasWorkedSince(view, one, deployment.createdAtMs))
-    .filter(({ spec }) => !reachedBy(spec, graph).some(isChanged))
+    .filter((one) => !isChanged(one) && !one.removing && hasFailed(one) && !reachedBy(one.spec, graph).some(isChanged))
     .map(({ spec }) => spec.name);
 }
 

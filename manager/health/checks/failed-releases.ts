@@ -2,7 +2,7 @@
 import type { Service } from '../../../proto/model/index.ts';
 import { isRollback, outcomeOf } from '../../../proto/model/stacks/deployment.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { lastRelease } from '../../deployments/index.ts';
+import { lastRelease, writerOf } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { flapMs, need, type Need } from '../check.ts';
 import { soonMs } from '../needs.ts';
@@ -24,6 +24,11 @@ export function failedReleases(view: View, { id, spec, specVersion, update }: Se
     ...(isWritten && last.status.state === 'DEPLOYMENT_FAILED' ? [need('release', stack)] : []),
     ...(update.state === 'UPDATE_PAUSED' ? [need('update', id)] : []),
   ];
+}
+
+/** When the deploy or the update began that gave a service its spec. */
+export function releaseStartMsOf(view: View, service: Service): number {
+  return writerOf(view, service)?.createdAtMs ?? (service.update.startedAtMs || service.createdAtMs);
 }
 
 /** The failed releases of services that are only suspects. One that failed long before the fault does not explain it. */

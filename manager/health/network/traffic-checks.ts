@@ -16,7 +16,7 @@ import {
   type Remedy,
   type Verdict,
 } from '../check.ts';
-import { recentFailedReleases } from '../checks/failed-releases.ts';
+import { recentFailedReleases, releaseStartMsOf } from '../checks/failed-releases.ts';
 import { serviceOf, serviceRemoved } from '../checks/services.ts';
 import { startRemedy } from '../remedies/start-advice.ts';
 import { silentServersOf } from './dns-servers.ts';
@@ -116,7 +116,8 @@ function failing(
   { nowMs }: Context,
 ): Verdict {
   const { sinceMs, quietAtMs, endsAtMs } = streak;
-  const releases = recentFailedReleases(view, target === undefined ? [source] : [source, target], sinceMs);
+  const ends = [source, target ?? []].flat().filter((one) => releaseStartMsOf(view, one) <= sinceMs + reportDelayMs);
+  const releases = recentFailedReleases(view, ends, sinceMs);
   const description = releases.length === 0 ? own : { ...own, needs: [...(own.needs ?? []), ...releases] };
   if (nowMs < quietAtMs) {
     const isBack = target !== undefined && hasRecovered(view, target, streak);

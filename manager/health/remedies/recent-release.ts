@@ -1,16 +1,16 @@
 /** The way back for a fault that began soon after a release, which makes that release a suspect without proving it to be the cause. */
 import { commandOf, suggest } from '../../../proto/model/health/remedy.ts';
-import { addCounts, isFailing } from '../../../proto/model/health/request-health.ts';
+import { isFailing } from '../../../proto/model/health/request-health.ts';
 import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
 import { crashesSinceRelease, isSoonAfterRelease } from '../../../proto/model/services/release-crashes.ts';
 import { hostsOf } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
-import { writerOf } from '../../deployments/index.ts';
 import { releaseOf } from '../../orchestrator/index.ts';
-import type { Bucket } from '../../routes/index.ts';
+import { countOfRelease, type Bucket } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { endWithAdvice, flapMs, type Description } from '../check.ts';
+import { releaseStartMsOf } from '../checks/failed-releases.ts';
 import type { Advice } from './advice.ts';
 import { ofCompletedUpdate } from './worse-release.ts';
 
@@ -43,8 +43,7 @@ export function withRecentRelease(
     (one) => isSoonAfterRelease(one, sinceMs) || (one === service && hasCrashed),
   );
   // Among the services of one deploy the order above holds, but a later release is the likelier cause than an earlier one.
-  const startOf = (one: Service): number =>
-    writerOf(view, one)?.createdAtMs ?? (one.update.startedAtMs || one.createdAtMs);
+  const startOf = (one: Service): number => releaseStartMsOf(view, one);
   for (const suspect of suspects.toSorted((a, b) => startOf(b) - startOf(a))) {
     // The way back from a repair leads to what it has repaired.
     if (wasFailingBefore(buckets, startOf(suspect))) continue;
@@ -69,7 +68,7 @@ function wasFailingBefore(buckets: readonly Bucket[], untilMs: number): boolean 
   const last = buckets.filter(
     ({ atMs }) => atMs >= untilMs - flapMs - reportPeriodMs && atMs + reportPeriodMs <= untilMs,
   );
-  return isFailing(addCounts(...last.map(({ counts }) => counts)));
+  return isFailing(countOfRelease(last));
 }
 
 function wayBackOf(view: View, service: Service, sinceMs: number): Advice | undefined {

@@ -3,7 +3,7 @@ import { activeRoutes } from '../../../proto/model/routes/routes.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { lastRelease } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, suggest, type Check } from '../check.ts';
+import { covered, flapMs, suggest, type Check } from '../check.ts';
 import { dayMs, namesText, risk } from './risk.ts';
 
 function isServed(view: View, name: string): boolean {
@@ -35,10 +35,11 @@ export const domainRemoved: Check = {
     const description = {
       object: stack,
       stack,
-      title: `visitors of ${namesText(lost)} have lost their site`,
-      cause: `no service has served it since the last deploy or rollback of stack ${stack}; if that was a mistake, deploy the Compose file that has the domain`,
+      title: `no service serves ${namesText(lost)} any more`,
+      cause: `before the last deploy or rollback of stack ${stack}, a service with visitors served it; if that was a mistake, deploy the Compose file that has the domain`,
       remedy: suggest('stack history', stack),
     };
-    return risk(description, { expiresAtMs });
+    // No event of this stack tells that another one has taken the domain.
+    return risk(description, { expiresAtMs: Math.min(expiresAtMs, nowMs + flapMs) });
   },
 };

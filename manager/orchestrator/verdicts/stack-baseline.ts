@@ -4,7 +4,7 @@
  */
 import type { ReleaseBaseline } from '../../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { StackBaseline } from '../../../proto/gen/tallship/v1/StackBaseline.ts';
-import { isWanted, type Service } from '../../../proto/model/index.ts';
+import { isWanted, type Service, type Task } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { hasFailed } from '../../../proto/model/services/task-status.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
@@ -50,15 +50,22 @@ function storedBaseline({ stackBaseline }: Service, nowMs: number): StackBaselin
   return stackBaseline && Math.abs(nowMs - stackBaseline.atMs) <= pastMs ? stackBaseline : undefined;
 }
 
-/** Whether all tasks of a service work, and none has failed since a time. A task on a node that is down keeps its last state. */
-export function hasWorkedSince(view: View, { id }: Service, sinceMs: number): boolean {
-  const tasks = view.tasksOfService(id);
-  const wanted = tasks.filter(isWanted);
-  return (
-    wanted.length > 0 &&
-    wanted.every((task) => isGood(task) && view.get('NODE', task.nodeId)?.status.state !== 'DOWN') &&
-    !tasks.some((task) => hasFailed(task) && task.status.atMs > sinceMs)
-  );
+/** The tasks of a service that work. A task on a node that is down keeps its last state. */
+export function workingTasksOf(view: View, { id }: Service): Task[] {
+  const isLive = ({ nodeId }: Task): boolean => view.get('NODE', nodeId)?.status.state !== 'DOWN';
+  return view.tasksOfService(id).filter((task) => isWanted(task) && isGood(task) && isLive(task));
+}
+
+/** When a task of the service last failed, or 0. */
+export function failedAtMsOf(view: View, { id }: Service): number {
+  return Math.max(0, ...view.tasksOfService(id).flatMap((task) => (hasFailed(task) ? task.status.atMs : [])));
+}
+
+/** A task that has only just replaced a failed one does not count, because it may be a crash loop's next attempt. */
+function isWorking(view: View, service: Service, nowMs: number): boolean {
+  const failedAtMs = failedAtMsOf(view, service);
+  const isSettled = failedAtMs < nowMs - recoveryMs;
+  return workingTasksOf(view, service).some(({ status }) => isSettled || status.goodSinceMs < failedAtMs);
 }
 
 export interface ReleaseStart {
@@ -84,7 +91,7 @@ export function newStackBaselines(view: View, start: ReleaseStart): StackBaselin
   if (services.length < 2 || fronts.length === 0) return new Map();
   const specs = services.map(({ spec }) => spec);
   const [serviceReleases, release] = [specs.map(namedReleaseOf), stackReleaseOf(specs)];
-  const workingIds = services.filter((one) => hasWorkedSince(view, one, nowMs - recoveryMs)).map(({ id }) => id);
+  const workingIds = services.filter((one) => isWorking(view, one, nowMs)).map(({ id }) => id);
   const keepsBaseline = (front: Service): boolean => {
     const stored = storedBaseline(front, nowMs);
     const hasChanged = stored !== undefined && serviceReleases.some((one) => !stored.serviceReleases.includes(one));

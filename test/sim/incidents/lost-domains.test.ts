@@ -53,12 +53,12 @@ test('the status lists a lost domain and the targets are told, until it is back'
   await cluster.tsctl('cluster notify set chat https://chat.test/hook');
   await deploy(cluster, { web: at('staging.test') });
   await cluster.wait(60_000);
-  assert.match(await cluster.tsctl('status'), /visitors of shop\.test have lost their site/);
+  assert.match(await cluster.tsctl('status'), /no service serves shop\.test any more/);
   await followRemedy(cluster, 'domain-removed', 'stack history', { shows: /^2 /m });
   // The service's earlier requests were not for the domain that this deploy removes.
   assert.deepEqual(lostIn(await deploy(cluster, production)), []);
   await cluster.wait(60_000);
-  assert.doesNotMatch(await cluster.tsctl('status'), /lost their site/);
+  assert.doesNotMatch(await cluster.tsctl('status'), /any more/);
   assert.deepEqual(messages, ['started', 'ended']);
 });
 

@@ -272,16 +272,20 @@ test('a service whose node has long been down does not keep a bad release from b
   assert.doesNotMatch(await cluster.tsctl('service ls'), /\bv2\b/);
 });
 
-test('a database that restarts once during the watch does not get a good release rolled back', async (t) => {
-  const file = (image: string): object => shop(image, {}, { db: { image: 'db' } });
-  const { cluster, answers } = await start(t, file('v1'));
-  const downAtMs = cluster.clock.now() + 8000;
-  const hasBeenDown = (): boolean => cluster.clock.now() >= downAtMs;
-  cluster.programs.set('db', { step: (run) => (hasBeenDown() && run.ageMs > 100_000 ? run.exit(1) : undefined) });
-  answers.set('v2', (request) => (hasBeenDown() ? everyThird(500)(request) : 200));
-  assert.match((await deploy(cluster, file('v2'), { ...rollsBack, code: 5 })).text, /unchanged service.*shop_db/);
-  assert.match(await cluster.tsctl('service ls'), /\bv2\b/);
-});
+for (const [name, app, code, image] of [
+  ['that the app uses keeps a good release from being rolled back', { depends_on: ['db'] }, 5, /\bv2\b/],
+  ['that nothing uses does not save a bad release', {}, 6, /\bv1\b/],
+] as const)
+  test(`one restart of a service ${name}`, async (t) => {
+    const file = (tag: string): object => shop(tag, app, { db: { image: 'db' } });
+    const { cluster, answers } = await start(t, file('v1'));
+    const downAtMs = cluster.clock.now() + 8000;
+    const hasBeenDown = (): boolean => cluster.clock.now() >= downAtMs;
+    cluster.programs.set('db', { step: (run) => (hasBeenDown() && run.ageMs > 100_000 ? run.exit(1) : undefined) });
+    answers.set('v2', (request) => (hasBeenDown() ? everyThird(500)(request) : 200));
+    await deploy(cluster, file('v2'), { ...rollsBack, code });
+    assert.match(await cluster.tsctl('service ls'), image);
+  });
 
 test('the update of another service does not end the entry of a worse release', async (t) => {
   const cluster = await Installation.start(t);
